@@ -231,6 +231,17 @@ func (c *Catalog) ReportTask(ctx context.Context, t Task, p Progress) (Task, err
 	}})
 }
 
+// ConfirmTaskOwner reads the catalog log to its end, and returns ErrNotFound unless t.Owner is still the task's owner.
+func (c *Catalog) ConfirmTaskOwner(ctx context.Context, t Task) error {
+	if err := c.sharedCatchUp(ctx); err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(c.Tasks(t.Source), func(now Task) bool { return now.ID == t.ID && now.Owner == t.Owner }) {
+		return ErrNotFound
+	}
+	return nil
+}
+
 // CancelTask asks the owner of a RUNNING task to stop it. It returns ErrNotFound if the task does
 // not exist or is not running.
 func (c *Catalog) CancelTask(ctx context.Context, source, id string) (Task, error) {

@@ -45,8 +45,8 @@ func (b *Broker) RecentCounts(ctx context.Context, q *Queue) (consumer.Counts, e
 	return b.countsAt(ctx, q, offsets)
 }
 
-// reusedOffsets returns the cached partition offsets, updated with this gateway's later writes. It returns false
-// if the cached offsets are too old to update, or lack a new partition that has been written to.
+// reusedOffsets returns the cached partition offsets, updated with this gateway's later sends and moves. It returns
+// false if the cached offsets are too old to update, or lack a new partition that has been written to.
 func (b *Broker) reusedOffsets(ctx context.Context, q *Queue) ([]forward.Offsets, bool) {
 	last := q.described.Load()
 	if last == nil || !b.recent.hasAllSince(last.began) {
@@ -54,8 +54,13 @@ func (b *Broker) reusedOffsets(ctx context.Context, q *Queue) ([]forward.Offsets
 	}
 
 	b.awaitOwnPublications(ctx, q)
-	offsets, ok := withWrites(last.offsets, b.recent.of(q.topicKey))
-	return offsets, ok && b.recent.hasAllSince(last.began) // b.recent may have dropped writes during the wait.
+	writes := b.recent.of(q.topicKey)
+	moved, complete := b.Pool.LaneEnds(q.Topic, last.began)
+	for id, end := range moved {
+		writes = append(writes, forward.Written{Partition: id, Offset: end - 1})
+	}
+	offsets, ok := withWrites(last.offsets, writes)
+	return offsets, ok && complete && b.recent.hasAllSince(last.began) // b.recent may have dropped writes during the wait.
 }
 
 // withWrites returns a copy of the partition offsets, with each end offset raised to cover the given writes. It returns

@@ -31,6 +31,9 @@ func (b *Broker) Edit(ctx context.Context, q *Queue, action operator.Action, ent
 			e.Picks = append(e.Picks, p)
 		}
 		o := b.dispatch(ctx, run[0].shard, &operation{kind: opEdit, edit: e})
+		if action.Moves {
+			b.noteMoves(run[0].shard)
+		}
 		changed += o.moved
 		if errors.As(o.err, new(*consumer.UnmovableError)) {
 			err = o.err

@@ -139,5 +139,14 @@ func (b *Broker) moveShard(ctx context.Context, q *Queue, op *operation) outcome
 		cancel()
 	})
 	defer stop()
+	defer b.noteMoves(q)
 	return b.dispatch(extended, q, op)
+}
+
+// noteMoves keeps this gateway's counts current after it has asked for messages to be moved out of a shard. If another
+// gateway has written them, their offsets are unknown here, so the next counts must not reuse cached ones.
+func (b *Broker) noteMoves(source *Queue) {
+	if b.Clustered() && !b.Homes.Here(source.key) {
+		b.recent.miss(time.Now())
+	}
 }

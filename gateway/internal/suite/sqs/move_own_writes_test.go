@@ -1,0 +1,211 @@
+package sqs_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testfault"
+	"sqsgate/topicd"
+)
+
+// A copyRoute prepares to bring the message "copy" from the queue "source" into the queue "target", and returns the
+// function that starts the transfer.
+type copyRoute func(s *teststack.Stack) (start func())
+
+func copyRoutes() map[string]copyRoute {
+	fillSource := func(s *teststack.Stack) {
+		s.CreateQueue("source", teststack.RedriveTo("target"))
+		s.Send("source", "copy")
+	}
+	return map[string]copyRoute{
+		"dead letter": func(s *teststack.Stack) func() {
+			fillSource(s)
+			s.Receive("source", object{"VisibilityTimeout": 0})
+			return func() { s.Receive("source", nil) }
+		},
+		"move task": func(s *teststack.Stack) func() {
+			fillSource(s)
+			s.CreateQueue("jobs", teststack.RedriveTo("source"))
+			return func() { s.StartMove("source", "target", 0) }
+		},
+		"redrive": func(s *teststack.Stack) func() {
+			fillSource(s)
+			return func() { s.WantEdit("source", "redrive?all=true&to=target", admin.EditResult{Matched: 1, Changed: 1}) }
+		},
+		"replay": func(s *teststack.Stack) func() {
+			fillSource(s)
+			s.WantDrained("source", "copy")
+			return func() { s.AdminCall(http.MethodPost, "source/replays?all=true&to=target", new(admin.Replay)) }
+		},
+		"SNS": func(s *teststack.Stack) func() {
+			topic := s.CreateSNSTopic("events", nil)
+			s.SubscribeRaw(topic, "target")
+			return func() { s.Publish(topic, "copy") }
+		},
+	}
+}
+
+const targetTopic = "/local/target"
+
+// splitTarget splits all active partitions of the queue "target".
+func splitTarget(s *teststack.Stack) {
+	for _, p := range s.DescribeYDBTopic(targetTopic).GetPartitions() {
+		if p.GetActive() {
+			testcheck.Must(s.T, s.Control.Split(targetTopic, p.GetPartitionId()))
+		}
+	}
+}
+
+// countHistoryReads counts the messages with the body "history" that the topic server sends from now on.
+func countHistoryReads(s *teststack.Stack) *atomic.Int64 {
+	count := new(atomic.Int64)
+	s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+		response, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
+		for _, partition := range response.GetReadResponse().GetPartitionData() {
+			for _, batch := range partition.GetBatches() {
+				for _, m := range batch.GetMessageData() {
+					if bytes.Equal(m.GetData(), []byte("history")) {
+						count.Add(1)
+					}
+				}
+			}
+		}
+		return topicd.Fault{}
+	})
+	return count
+}
+
+// The gateway does not know that its clock is off. The copy's acknowledgement may be lost while its partition splits.
+func TestCopyDoesNotRereadSplitPartitions(t *testing.T) {
+	t.Parallel()
+	for name, route := range copyRoutes() {
+		for _, c := range []struct {
+			skew    time.Duration
+			lostAck bool
+		}{{0, false}, {-61 * time.Minute, true}, {61 * time.Minute, true}} {
+			t.Run(fmt.Sprint(name, c), func(t *testing.T) {
+				t.Parallel()
+				var server testfault.Clock
+				server.Set(min(c.skew, 0)) // A replay would not select a message that seems to be from the future.
+				opts := teststack.Options{Server: func(o *topicd.Options) { o.Clock = &server }}
+				teststack.RunWithTasks(t, opts, new(testcheck.Log), func(t *testing.T, s *teststack.Stack) {
+					s.CreateQueue("target", nil)
+					start := route(s)
+					server.Set(c.skew)
+					history := slices.Repeat([]string{"history"}, 8)
+					for range 2 {
+						s.Send("target", history...)
+						s.WantDrained("target", history...)
+						splitTarget(s)
+					}
+					testcheck.Elapse(30 * time.Second)
+
+					reread := countHistoryReads(s)
+					if c.lostAck {
+						release := s.Control.HoldAcks(targetTopic)
+						time.AfterFunc(2*time.Second, func() {
+							splitTarget(s)
+							s.Control.KillSessions(targetTopic)
+							release()
+						})
+					}
+					start()
+					testcheck.Elapse(10 * time.Second)
+					if n := reread.Load(); n != 0 {
+						t.Errorf("%d old messages were read again, want none", n)
+					}
+					s.WantDrained("target", "copy")
+				})
+			})
+		}
+	}
+}
+
+// The target is not loaded, so only the gateway's record of its own writes can update the cached offsets.
+func TestCountsIncludeOwnCopiesAtOnce(t *testing.T) {
+	t.Parallel()
+	for name, route := range copyRoutes() {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			teststack.RunWithTasks(t, teststack.Options{}, new(testcheck.Log), func(_ *testing.T, s *teststack.Stack) {
+				s.CreateQueue("target", nil)
+				wantCopyCounted(s, route(s))
+			})
+		})
+	}
+}
+
+func TestCountsIncludeMovesThatAnotherGatewayWasAskedFor(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"move task", "redrive"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				f := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a", "b")
+				_, others := f.Owner("source")
+				s := others[0].Stack
+				s.CreateQueue("target", nil)
+				wantCopyCounted(s, copyRoutes()[name](s))
+			})
+		})
+	}
+}
+
+// wantCopyCounted counts the queue "target" before and after a transfer, within the time for which offsets are cached.
+// The queue's owner cannot read the copy.
+func wantCopyCounted(s *teststack.Stack, start func()) {
+	s.T.Helper()
+	s.Send("target", "earlier")
+	s.WantVisible("target", 1)
+	defer s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+		response, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
+		return topicd.Fault{Drop: p.Path == targetTopic && response.GetReadResponse() != nil}
+	})()
+	start()
+	testcheck.Elapse(2 * time.Second)
+	s.WantVisible("target", 2)
+}
+
+// A replay's gateway stalls before its first write. Another one takes over and sends the copy, and the target splits.
+// The first gateway then continues, but has not read the catalog since.
+func TestReplacedReplayDoesNotRepeatACopyAfterASplit(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a", "b")
+		owner, others := f.Owner("source")
+		stalled := others[0]
+		owner.CreateQueue("target", nil)
+		copyRoutes()["replay"](owner.Stack)
+		plan := owner.PreviewReplay("source", "all=true").Plan
+
+		var cutCatalog, mayWrite atomic.Bool
+		defer stalled.YDBLink.Intercept(func(_ context.Context, path string, _ any) error {
+			if path == targetTopic && !mayWrite.Load() || path == teststack.CatalogTopic && cutCatalog.Load() {
+				return teststack.ErrLinkCut
+			}
+			return nil
+		})()
+		stalled.AdminCall(http.MethodPost, "source/replays?all=true&to=target&plan="+plan, new(admin.Replay))
+		testcheck.Elapse(500 * time.Millisecond)
+		cutCatalog.Store(true)
+		if r := owner.AwaitReplay("source"); r.Status != "COMPLETED" {
+			t.Fatalf("the replay is %+v, want it to be taken over and completed", r)
+		}
+		splitTarget(owner.Stack)
+		mayWrite.Store(true)
+		testcheck.Elapse(30 * time.Second)
+		owner.WantFound("target", "", "copy")
+	})
+}
