@@ -8,6 +8,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/operator"
 	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
@@ -66,6 +67,8 @@ func decide(rate int, r round) decision {
 		return decision{status: catalog.TaskFailed, reason: reasonGone}
 	case errors.As(r.err, &unmovable):
 		return decision{status: catalog.TaskFailed, reason: clip("The destination rejected a message: " + unmovable.Reason.Error())}
+	case errors.Is(r.err, operator.ErrScattered):
+		return decision{status: catalog.TaskFailed, reason: "The replay cannot start: " + operator.ErrScattered.Error() + "."}
 	case r.err == nil && r.last && r.unsent > 0:
 		return decision{status: catalog.TaskFailed, reason: fmt.Sprintf(reasonLost, r.unsent, r.total)}
 	case r.err == nil && r.last:

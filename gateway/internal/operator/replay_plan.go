@@ -24,6 +24,11 @@ const (
 
 var errPlan = errors.New("it does not come from the preview of a replay")
 
+// ErrScattered means that a ReplayPlan cannot hold a selection without also covering messages that may still be in the
+// queue. A replay would send those that a worker deletes meanwhile, and count them in place of missing ones.
+var ErrScattered = errors.New("the selected messages form more than 1000 separate ranges among messages that may still be in the queue; " +
+	"replay shorter periods, or let the workers finish the older messages first")
+
 // ReplayPlan restricts a replay, which resends deleted messages, to the messages that the user has previewed. It holds
 // their offset ranges. A message is resent only if it lies in a range and matches the user's filter. The catalog's
 // FORMAT.md describes the encoding.
@@ -34,7 +39,7 @@ type ReplayPlan struct {
 	Since, Until int64
 	Conditions   uint32
 	// Count is the number of messages to resend. Unbound is an upper bound on the undeleted messages that the ranges also
-	// cover, because Compact has merged ranges.
+	// cover, because Compact has merged ranges. A replay must not start unless it is 0; see ErrScattered.
 	Count, Unbound int64
 	// Doubtful means that some of the messages may have been moved to another queue instead of deleted.
 	Doubtful bool

@@ -52,7 +52,5 @@ func (r *ReplayRisks) Warnings(plan *ReplayPlan, rate int) []string {
 		"They are sent in either case, so dead letters can be among them.", r.MaybeMoved, plan.Count)
 	warn(r.Copies > 0, "An earlier replay wrote %d of the %d messages, and these copies are sent again too. "+
 		"To leave them out, end the selection before that replay began.", r.Copies, plan.Count)
-	warn(plan.Unbound > 0, "The selection is too scattered to be recorded exactly. The replay can also send up to %d messages "+
-		"that lie between the selected ones, if they match and a consumer deletes them first. Stop the consumers, or replay shorter periods.", plan.Unbound)
 	return warnings
 }

@@ -127,6 +127,9 @@ func (o *Overview) countPage(ctx context.Context, q *broker.Queue, query admin.M
 		}
 	}
 	c.plan.Compact()
+	if err := checkExact(c.plan); err != nil {
+		return nil, err
+	}
 	c.next = pageToken(q, &query, page)
 	return page, nil
 }
@@ -172,7 +175,15 @@ func parsePlan(q *broker.Queue, query *admin.MessageQuery, parameter, token stri
 	}
 	query.Since = plan.Since
 	query.Until = plan.Until
-	return plan, nil
+	return plan, checkExact(plan)
+}
+
+// checkExact rejects a plan whose ranges may cover messages that are still in the queue.
+func checkExact(plan *operator.ReplayPlan) error {
+	if plan.Unbound > 0 {
+		return fmt.Errorf("%w: %w", admin.ErrInvalidQuery, operator.ErrScattered)
+	}
+	return nil
 }
 
 // conditionsOf returns a checksum of what a query selects, apart from its times.

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsgate/codec"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/internal/console"
 	"sqsgate/gateway/internal/operator"
@@ -175,5 +176,42 @@ func TestConsoleReplaysWhatItHasCounted(t *testing.T) {
 		v.Post(path, "do", "replay", "plan", plan)
 		s.AwaitReplay("q")
 		s.WantFound("q", "", lost...)
+	})
+}
+
+// Deleted messages alternate with matching ones that are still in the queue, too often for a plan to tell them apart.
+func TestReplayRefusesASelectionThatItCannotRecord(t *testing.T) {
+	t.Parallel()
+	teststack.RunWithTasks(t, teststack.Options{}, new(testcheck.Log), func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		s.CreateQueue("copies", nil)
+		addPairs := func(pairs int) {
+			pair := []codec.Record{teststack.TextRecord("lost"), teststack.TextRecord("backlog")}
+			s.WriteRecords("/local/q", 0, "", slices.Repeat(pair, pairs)...)
+			s.WantEdit("q", "delete?contains=lost&limit=1000", admin.EditResult{Matched: pairs, Changed: pairs})
+		}
+		addPairs(operator.MaxPlanGaps + 1)
+		exact := s.PreviewReplay("q", "all=true")
+		wantWarnings(t, exact)
+		addPairs(1)
+
+		var page admin.ReplayPreview
+		s.AdminGet("q/replay-preview?all=true", http.StatusOK, &page)
+		inexact, err := operator.ParseReplayPlan(exact.Plan) // as an earlier release could return it
+		testcheck.Must(t, err)
+		inexact.Unbound = 1
+		for path, method := range map[string]string{
+			"q/replay-preview?all=true&page_token=" + page.NextPageToken: http.MethodGet,
+			"q/replays?all=true&to=copies&plan=" + inexact.String():      http.MethodPost,
+		} {
+			if w := s.AdminDo(admin.Options{}, method, path); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "shorter periods") {
+				t.Errorf("%s %.30s: status %d with %.200s, want a refusal", method, path, w.Code, w.Body)
+			}
+		}
+
+		s.AdminCall(http.MethodPost, "q/replays?all=true&to=copies", new(admin.Replay))
+		if r := s.AwaitReplay("q"); r.Status != "FAILED" || r.Sent != 0 || !strings.Contains(r.Trouble, "shorter periods") {
+			t.Errorf("the replay without a preview is %+v, want it to fail before it sends", r)
+		}
 	})
 }
