@@ -36,7 +36,7 @@
 //     the end of every ancestor.
 //   - A checkpoint stores a timestamp with each cursor. No message at or after the cursor was written
 //     to a queue before that time. A worker searches the queue for earlier writes from the timestamp
-//     that its dispatcher has loaded, and never from a later one.
+//     that its dispatcher has loaded, or from a later one that its own writes have proved (doubt.go).
 //   - The dispatcher never waits for a slow subscription before it reads on.
 //   - A worker never waits for memory while it holds publications.
 //   - A worker waits for a run's new producer IDs before it holds the run's memory. The exceptions are

@@ -77,3 +77,26 @@ func (w *worker) highest(ctx context.Context, offset int64) (highest int64, err 
 func (w *worker) leads(offset int64, lanes *partition.Lanes) bool {
 	return offset >= w.tried && lanes.Stored() == w.records
 }
+
+// lead is a series of consecutive writes that have each skipped nothing; see worker.leads.
+type lead struct {
+	began int64 // a time before the first of these writes, in Unix milliseconds by the server's clock
+	bytes int
+}
+
+// advanceSince is called after each successful write. It keeps the search after a split of the queue from going back as
+// far as the subscription lags.
+//
+// A gateway that served the partition before may still be delivering. It had not stored the lead's first record when the
+// lead began, so it can then have written only parts of one batch. Once the lead is as large as any batch, the later
+// messages were therefore unwritten at that time.
+func (w *worker) advanceSince(leads bool, now int64) {
+	if leads {
+		w.lead.bytes += w.bytes
+		if w.lead.bytes < maxRunBytes {
+			return
+		}
+		w.since = max(w.since, w.lead.began)
+	}
+	w.lead = lead{began: now}
+}

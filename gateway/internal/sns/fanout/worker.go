@@ -33,6 +33,7 @@ type worker struct {
 	oldest     atomic.Int64 // write time of the publication at the cursor, ms; 0 = not known
 	check      check
 	doubt      doubt
+	lead       lead
 	logged     repeats.Line
 }
 
@@ -283,9 +284,13 @@ func (w *worker) finish(ctx context.Context, offset int64, err error) {
 	c.offset = max(c.offset, offset)
 	c.stalled = err != nil || (c.stalled && !advanced)
 	last := w.writer.takeLast()
-	if last != nil && w.leads(offset, last) {
+	if last != nil {
 		d.clock.observe(w.oldest.Load()) // the dispatcher may not have seen a server timestamp yet
-		c.since = max(c.since, d.clock.now())
+		leads := w.leads(offset, last)
+		if leads {
+			c.since = max(c.since, d.clock.now())
+		}
+		w.advanceSince(leads, d.clock.now())
 	}
 	if last != nil && w.to.Name == w.settings.Queue {
 		if c.wrote == nil {

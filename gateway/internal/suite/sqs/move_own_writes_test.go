@@ -13,6 +13,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/codec"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
@@ -68,15 +69,18 @@ func splitTarget(s *teststack.Stack) {
 	}
 }
 
-// countHistoryReads counts the messages with the body "history" that the topic server sends from now on.
+// countHistoryReads counts the messages that begin with "history", and that the server sends from the target's topic from now on.
 func countHistoryReads(s *teststack.Stack) *atomic.Int64 {
 	count := new(atomic.Int64)
 	s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+		if p.Path != targetTopic {
+			return topicd.Fault{}
+		}
 		response, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
 		for _, partition := range response.GetReadResponse().GetPartitionData() {
 			for _, batch := range partition.GetBatches() {
 				for _, m := range batch.GetMessageData() {
-					if bytes.Equal(m.GetData(), []byte("history")) {
+					if bytes.HasPrefix(m.GetData(), []byte("history")) {
 						count.Add(1)
 					}
 				}
@@ -133,7 +137,53 @@ func TestCopyDoesNotRereadSplitPartitions(t *testing.T) {
 	}
 }
 
-// The target is not loaded, so only the gateway's record of its own writes can update the cached offsets.
+// A subscription lags by minutes when its queue splits. Its last message is the first for the other half of the key range.
+func TestLaggingSubscriptionDoesNotRereadItsDeliveries(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		const count, size, delay = 60, 100 << 10, 4 * time.Second
+		s.CreateQueue("target", nil)
+		topic := s.CreateSNSTopic("events", nil)
+		s.SubscribeRaw(topic, "target")
+		var stored atomic.Int64
+		var searchedFrom atomic.Pointer[time.Time]
+		s.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+			read, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient)
+			for _, settings := range read.GetInitRequest().GetTopicsReadSettings() {
+				if settings.GetPath() == targetTopic && settings.GetReadFrom() != nil {
+					searchedFrom.CompareAndSwap(nil, new(settings.GetReadFrom().AsTime()))
+				}
+			}
+			request, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
+			if n := len(request.GetWriteRequest().GetMessages()); n > 0 && p.Path == targetTopic {
+				f.Delay = delay
+				stored.Add(int64(n))
+			}
+			return f
+		})
+		backlog := codec.Message{Body: bytes.Repeat([]byte("x"), size), GroupID: "a"}
+		for range count {
+			s.PublishMessages(topic, backlog)
+		}
+		s.PublishMessages(topic, codec.Message{Body: []byte("last"), GroupID: "b"})
+
+		for seconds := 0; stored.Load() < count-10 && seconds < 600; seconds++ {
+			testcheck.Elapse(time.Second)
+		}
+		split := time.Now()
+		splitTarget(s)
+		testcheck.Elapse(2 * time.Minute)
+
+		// The server would send a whole storage blob in any case, so check what the gateway asks for.
+		const lastDeliveries = (2<<20/size + 2) * delay
+		if from := searchedFrom.Load(); from == nil || split.Sub(*from) > lastDeliveries {
+			t.Errorf("the search began at %v, want at most %v before the split at %v", from, lastDeliveries, split)
+		}
+		s.WantVisible("target", count+1)
+	})
+}
+
+// Only the gateway's record of its own writes can update the cached offsets.
 func TestCountsIncludeOwnCopiesAtOnce(t *testing.T) {
 	t.Parallel()
 	for name, route := range copyRoutes() {
