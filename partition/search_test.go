@@ -303,6 +303,7 @@ func TestLostAcknowledgementOfNewMessageReadsNoHistory(t *testing.T) {
 							addHistory(r, group)
 							write := func() error { return l.Write(r.Context(), undated(group, number)) }
 							testcheck.Must(r, r.storeUnacknowledged(write, func() { fault(r, group) }))
+							synctest.Wait() // Until the read session has ended, the server sends it the next history.
 							l.Disconnect()
 						}
 						if read.Load() != 3 {

@@ -53,6 +53,7 @@ func copyRoutes() map[string]copyRoute {
 		"SNS": func(s *teststack.Stack) func() {
 			topic := s.CreateSNSTopic("events", nil)
 			s.SubscribeRaw(topic, "target")
+			testcheck.Elapse(time.Second) // A message that precedes the topic's first read counts as possibly delivered.
 			return func() { s.Publish(topic, "copy") }
 		},
 	}
