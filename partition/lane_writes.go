@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"maps"
 	"sync"
 	"time"
 )
@@ -9,9 +8,15 @@ import (
 // laneWrites is what the pool's moves, replays and SNS deliveries have written to a topic.
 type laneWrites struct {
 	mu   sync.Mutex
-	ends map[int64]int64 // the offset after the last acknowledged message, by partition
+	ends map[int64]laneEnd // by partition
 	// unacknowledged is when a write last ended without the offsets of all its messages.
 	unacknowledged time.Time
+}
+
+// laneEnd is the offset after the last acknowledged message, and the time of that acknowledgement.
+type laneEnd struct {
+	offset int64
+	at     time.Time
 }
 
 // forget drops the offsets of a deleted topic.
@@ -22,8 +27,8 @@ func (w *laneWrites) forget() {
 }
 
 // LaneEnds returns, by partition, the offset after the last message that this pool's moves, replays and SNS deliveries
-// have stored in a topic. complete is false if the offset of a message that they have stored since the given time may
-// be missing, as after a lost acknowledgement. LaneEnds does no I/O.
+// have stored in a topic since the given time. complete is false if the offset of such a message may be missing, as
+// after a lost acknowledgement. LaneEnds does no I/O.
 func (p *Pool) LaneEnds(path string, since time.Time) (ends map[int64]int64, complete bool) {
 	t := p.existing(path)
 	if t == nil {
@@ -32,7 +37,13 @@ func (p *Pool) LaneEnds(path string, since time.Time) (ends map[int64]int64, com
 	w := &t.laneWrites
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return maps.Clone(w.ends), w.unacknowledged.Before(since)
+	ends = make(map[int64]int64)
+	for partition, end := range w.ends {
+		if !end.at.Before(since) {
+			ends[partition] = end.offset
+		}
+	}
+	return ends, w.unacknowledged.Before(since)
 }
 
 func (p *Pool) noteUnacknowledged(path string) {
@@ -51,9 +62,11 @@ func (t *topic) noteLaneEnd(partition, end int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.ends == nil {
-		w.ends = make(map[int64]int64)
+		w.ends = make(map[int64]laneEnd)
 	}
-	w.ends[partition] = max(w.ends[partition], end)
+	if end > w.ends[partition].offset {
+		w.ends[partition] = laneEnd{end, time.Now()}
+	}
 }
 
 // knownEnd returns a lower bound for the offsets of the messages that are yet to be written to a partition.
@@ -67,5 +80,5 @@ func (t *topic) knownEnd(partition int64) int64 {
 
 	t.laneWrites.mu.Lock()
 	defer t.laneWrites.mu.Unlock()
-	return max(end, t.laneWrites.ends[partition])
+	return max(end, t.laneWrites.ends[partition].offset)
 }

@@ -189,7 +189,7 @@ func TestLaneEndsAreIncompleteAfterALostAcknowledgement(t *testing.T) {
 		testcheck.Must(r, r.storeUnacknowledged(func() error { return l.Write(r.Context(), inGroup(lowGroup, 3)) }, func() {}))
 		want(began, 2, false)
 		testcheck.Sleep(time.Second)
-		want(time.Now(), 2, true)
+		want(time.Now(), 0, true)
 
 		r.drop()
 		r.create()
@@ -197,6 +197,6 @@ func TestLaneEndsAreIncompleteAfterALostAcknowledgement(t *testing.T) {
 		_, err := r.pool.Map(r.Context(), standard.Path)
 		testcheck.Must(r, err)
 		synctest.Wait()
-		want(time.Now(), 0, true)
+		want(began, 0, false)
 	})
 }
