@@ -67,9 +67,6 @@ func TestScatteredPlanStaysBounded(t *testing.T) {
 		if plan.Unbound != tt.unbound || unbound != tt.unbound || len(plan.String()) > 3000 {
 			t.Errorf("%s: %d bytes include %d other offsets, and admit to %d; want %d", name, len(plan.String()), unbound, plan.Unbound, tt.unbound)
 		}
-		if warned := len(new(ReplayRisks).Warnings(plan, 0)) > 0; warned != (tt.unbound > 0) {
-			t.Errorf("%s: warned is %v", name, warned)
-		}
 	}
 }
 

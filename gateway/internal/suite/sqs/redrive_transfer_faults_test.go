@@ -151,7 +151,9 @@ func openReplay(s *teststack.Stack, to string) movetask.Rounds {
 	s.SendGrouped(s.CreateQueue("q", nil), "a1")
 	s.DrainNow("q")
 	s.CreateQueue(to, nil)
-	return s.Server.OpenReplay(catalog.Task{ID: "r", Source: "q", Destination: to, Replay: "state=deleted"}, false)
+	task, err := s.Catalog.StartTask(s.T.Context(), catalog.Task{ID: "r", Source: "q", Destination: to, Replay: "state=deleted", Owner: "test"})
+	testcheck.Must(s.T, err)
+	return s.Server.OpenReplay(task, false)
 }
 
 func TestReplayRepeatsEachRoundThatFails(t *testing.T) {
