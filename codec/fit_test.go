@@ -14,6 +14,7 @@ func sized(key string, bytes int) Item {
 func TestCopiesOmitTheLargestItems(t *testing.T) {
 	const id = "unique"
 	const idBytes = len(keyPrivateDeduplication + id)
+	const groupBytes = len(keyGroup + NoProducerGroup)
 	attributes := Item{keyAttributes, appendAttributes(nil, []Attribute{{"a", "String", []byte(strings.Repeat("v", 3000))}})}
 
 	for name, c := range map[string]struct {
@@ -23,8 +24,8 @@ func TestCopiesOmitTheLargestItems(t *testing.T) {
 		exceedsTheSize bool
 	}{
 		"small items":            {items: []Item{sized("a", 100)}},
-		"the provenance decides": {items: []Item{sized("a", MaxMetadataBytes-idBytes)}, lacksSource: true},
-		"one byte more":          {items: []Item{sized("a", MaxMetadataBytes-idBytes+1)}, omitted: []string{"a"}},
+		"the provenance decides": {items: []Item{sized("a", MaxMetadataBytes-idBytes-groupBytes)}, lacksSource: true},
+		"one byte more":          {items: []Item{sized("a", MaxMetadataBytes-idBytes-groupBytes+1)}, omitted: []string{"a"}},
 		"a stack trace":          {items: []Item{sized("a", 10), sized("trace", 6000), sized("b", 2000)}, omitted: []string{"trace"}},
 		"room for the provenance": {
 			items:   []Item{sized("a", 2040), sized("b", 2000), sized("trace", 6000)},

@@ -18,7 +18,6 @@ func (pl *partitionLoop) moveStarted(e *lease.Effect) {
 		receives:   e.Receives,
 		first:      e.FirstReceived,
 		size:       e.Size,
-		queued:     pl.now(),
 	})
 	pl.switchToLanes()
 }
