@@ -2,6 +2,7 @@ package sns
 
 import (
 	"encoding/json"
+	"errors"
 	"slices"
 
 	"sqsgate/gateway/api"
@@ -52,12 +53,22 @@ func SubscriptionSettingsOf(stored map[string]string) (SubscriptionSettings, err
 	s := SubscriptionSettings{Raw: stored[AttrRaw] == "true", DeadLetterARN: DeadLetterARN(stored)}
 	scope, err := filter.ParseScope(stored[AttrFilterPolicyScope])
 	if err == nil {
-		s.Filter, err = filter.Parse(stored[AttrFilterPolicy], scope)
+		s.Filter, err = filter.ParseStored(stored[AttrFilterPolicy], scope)
 	}
 	if err != nil {
 		return SubscriptionSettings{}, Invalid("%s", err)
 	}
 	return s, nil
+}
+
+// CheckNewFilterPolicy rejects a FilterPolicy among the changed attributes that only a stored or declared subscription
+// may have. [CheckSubscriptionAttributes] reports every other error.
+func CheckNewFilterPolicy(set map[string]string) error {
+	_, err := filter.Parse(set[AttrFilterPolicy], filter.Body) // This scope allows all that the other one does.
+	if errors.Is(err, filter.ErrMalformedOr) {
+		return Invalid("%s", err)
+	}
+	return nil
 }
 
 // DeadLetterARN returns the target of a subscription's RedrivePolicy, or "" if there is none.

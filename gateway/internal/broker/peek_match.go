@@ -51,7 +51,7 @@ func (s *matcher) Match(at consumer.Position, r codec.Record) (ok bool, cost int
 		return true, 0
 	}
 	body, _, cost := plainBody(s.decoder, &m)
-	return bytes.Contains(body, s.contains) && s.policy.Match(body, nil), cost
+	return bytes.Contains(body, s.contains) && s.policy.Selects(body), cost
 }
 
 func shownValue(a codec.Attribute) string {

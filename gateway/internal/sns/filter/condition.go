@@ -18,9 +18,12 @@ const (
 	opNumeric     = "numeric"
 	opExists      = "exists"
 	opCIDR        = "cidr"
+	opExactly     = "exactly"
 )
 
-func isOperator(key string) bool {
+// isReserved reports whether a key cannot be a field in an alternative of $or. "exactly" can, because stored policies
+// may use it so.
+func isReserved(key string) bool {
 	switch key {
 	case opAnythingBut, opPrefix, opSuffix, opIgnoreCase, opWildcard, opNumeric, opExists, opCIDR:
 		return true
@@ -66,14 +69,31 @@ func (c *condition) match(v scalar) bool {
 			ok = c.patterns[i].match(v.text)
 		}
 	case kindRange:
-		ok = v.kind == scalarNumber && c.interval.contains(v.number)
+		ok = c.interval.locate(v) == 0
 	case kindNetwork:
-		ok = c.network.Contains(v.address)
-	case kindPresent: // AWS requires a value that is neither null nor empty
-		ok = v.kind != scalarNull && (v.kind != scalarString || v.text != "")
+		ok = c.network.Contains(v.address())
+	case kindPresent:
+		ok = v.kind != scalarNull
 	case kindAbsent:
 	}
 	return ok != c.negated
+}
+
+// locate narrows a search among sorted values. It returns a negative or a positive number if all values that meet the
+// condition come after or before v, and otherwise 0.
+func (c *condition) locate(v scalar) int {
+	switch {
+	case c.negated:
+	case c.kind == kindEqual:
+		return v.compare(c.value)
+	case c.kind == kindRange:
+		return c.interval.locate(v)
+	case c.kind == kindPattern && !c.patterns[0].ignoreCase: // only anything-but has several patterns
+		prefix := c.patterns[0].parts[0]
+		v.text = v.text[:min(len(v.text), len(prefix))]
+		return v.compare(stringScalar(prefix))
+	}
+	return 0
 }
 
 func parseCondition(element any) (condition, error) {
@@ -92,7 +112,15 @@ func parseCondition(element any) (condition, error) {
 		c.negated = true
 		c.points++
 		return c, err
-	case opPrefix, opSuffix, opIgnoreCase, opWildcard:
+	case opExactly:
+		text, ok := operand.(string)
+		if !ok {
+			return condition{}, invalid("exact match pattern must be a string")
+		}
+		return condition{kind: kindEqual, value: stringScalar(text)}, nil
+	case opPrefix, opSuffix:
+		return parseAffix(operator, operand)
+	case opIgnoreCase, opWildcard:
 		return parsePatterns(operator, []any{operand})
 	case opNumeric:
 		i, err := parseInterval(operand)
@@ -120,6 +148,21 @@ func onlyMember(object map[string]any) (key string, value any, err error) {
 		return key, value, nil
 	}
 	return "", nil, invalid("Match expression name not found")
+}
+
+// parseAffix parses the operand of "prefix" or "suffix", which is a string or {"equals-ignore-case": string}.
+func parseAffix(operator string, operand any) (condition, error) {
+	object, _ := operand.(map[string]any)
+	text, ignoreCase := object[opIgnoreCase]
+	if !ignoreCase || len(object) > 1 {
+		return parsePatterns(operator, []any{operand})
+	}
+
+	c, err := parsePatterns(operator, []any{text})
+	if err == nil {
+		c.patterns[0].ignoreCase = true
+	}
+	return c, err
 }
 
 // parseAnythingBut returns the condition that a value must not meet.

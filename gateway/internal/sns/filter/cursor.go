@@ -38,12 +38,7 @@ func (c *cursor) more() bool {
 func (c *cursor) token() []byte {
 	n := 1
 	if c.peek() == '"' {
-		for ; c.rest[n] != '"'; n++ {
-			if c.rest[n] == '\\' {
-				n++
-			}
-		}
-		n++
+		n += closingQuote(c.rest, 0)
 	} else {
 		for n < len(c.rest) && !endsScalar(c.rest[n]) {
 			n++
@@ -52,6 +47,39 @@ func (c *cursor) token() []byte {
 	token := c.rest[:n]
 	c.rest = c.rest[n:]
 	return token
+}
+
+// skip consumes a value of any type.
+func (c *cursor) skip() {
+	if first := c.peek(); first != '{' && first != '[' {
+		c.token()
+		return
+	}
+
+	rest := c.rest
+	n := 1
+	for depth := 1; depth > 0; n++ {
+		switch rest[n] {
+		case '{', '[':
+			depth++
+		case '}', ']':
+			depth--
+		case '"':
+			n = closingQuote(rest, n)
+		}
+	}
+	c.rest = rest[n:]
+}
+
+// closingQuote returns the index of the quote that ends the string at text[start].
+func closingQuote(text []byte, start int) int {
+	n := start + 1
+	for ; text[n] != '"'; n++ {
+		if text[n] == '\\' {
+			n++
+		}
+	}
+	return n
 }
 
 func unquote(token []byte) string {

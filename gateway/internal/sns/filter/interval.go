@@ -6,10 +6,22 @@ import (
 	"math"
 )
 
-// interval is the operand of "numeric". Both bounds are included.
-type interval struct{ low, high float64 }
+// interval is the operand of "numeric".
+type interval struct {
+	low, high                 scalar
+	excludesLow, excludesHigh bool
+}
 
-func (i interval) contains(n float64) bool { return i.low <= n && n <= i.high }
+// locate returns -1 for a value below the interval, 0 for a number in it, and 1 for a value above it.
+func (i *interval) locate(v scalar) int {
+	if order := v.compare(i.low); order < 0 || (order == 0 && i.excludesLow) {
+		return -1
+	}
+	if order := v.compare(i.high); order > 0 || (order == 0 && i.excludesHigh) {
+		return 1
+	}
+	return 0
+}
 
 // parseInterval parses one comparison, or a lower bound followed by an upper bound.
 func parseInterval(operand any) (interval, error) {
@@ -24,7 +36,7 @@ func parseInterval(operand any) (interval, error) {
 	if !ok {
 		return interval{}, invalid("Invalid member in numeric match: %.100s", fmt.Sprint(list[0]))
 	}
-	i := interval{low: math.Inf(-1), high: math.Inf(1)}
+	i := interval{low: scalar{kind: scalarNumber, number: math.Inf(-1)}, high: scalar{kind: scalarNumber, number: math.Inf(1)}}
 	bottom, err := i.narrow(first, list[1:])
 	if err != nil || len(list) == 2 {
 		return i, err
@@ -43,7 +55,7 @@ func parseInterval(operand any) (interval, error) {
 	switch {
 	case err != nil:
 		return i, err
-	case bottom >= top:
+	case bottom.compare(top) >= 0:
 		return i, invalid("Bottom must be less than top")
 	case len(list) > 4:
 		return i, invalid("Too many terms in numeric range expression")
@@ -52,7 +64,7 @@ func parseInterval(operand any) (interval, error) {
 }
 
 // narrow restricts the interval by a comparison such as ">= 5". It takes the number from rest[0], and returns it.
-func (i *interval) narrow(operator string, rest []any) (float64, error) {
+func (i *interval) narrow(operator string, rest []any) (scalar, error) {
 	var text json.Number
 	if len(rest) > 0 {
 		text, _ = rest[0].(json.Number) // stays empty for any other type
@@ -61,22 +73,20 @@ func (i *interval) narrow(operator string, rest []any) (float64, error) {
 	name := operator
 	switch operator {
 	case "=":
-		i.low = v.number
-		i.high = v.number
+		i.low = v
+		i.high = v
 		name = "equals"
-	case ">=":
-		i.low = v.number
-	case ">":
-		i.low = math.Nextafter(v.number, math.Inf(1))
-	case "<=":
-		i.high = v.number
-	case "<":
-		i.high = math.Nextafter(v.number, math.Inf(-1))
+	case ">=", ">":
+		i.low = v
+		i.excludesLow = operator == ">"
+	case "<=", "<":
+		i.high = v
+		i.excludesHigh = operator == "<"
 	default:
-		return 0, invalid("Unrecognized numeric range operator: %.100s", operator)
+		return scalar{}, invalid("Unrecognized numeric range operator: %.100s", operator)
 	}
 	if text == "" {
-		return 0, invalid("Value of %s must be numeric", name)
+		return scalar{}, invalid("Value of %s must be numeric", name)
 	}
-	return v.number, err
+	return v, err
 }

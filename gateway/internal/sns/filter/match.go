@@ -1,164 +1,165 @@
 package filter
 
 import (
-	"encoding/json"
+	"iter"
+	"math/bits"
 	"sort"
-	"strings"
 
 	"sqsgate/codec"
 )
 
 // Match reports whether the policy accepts a message. A policy on the body accepts only JSON
 // objects. A policy on attributes ignores Binary ones, and accepts no message without attributes.
+// A message that has too many values to examine is accepted, because a rejection would lose it.
 func (p *Policy) Match(body []byte, attributes []codec.Attribute) bool {
 	if p == nil {
 		return true
 	}
-	m := matcher{states: make([]termState, p.terms)}
-	all := candidates{fields: p.fields}
 	if p.scope == Body {
-		return m.object(body, all) && m.holds(&p.root)
+		d := p.fields.Read(body)
+		return d == nil || d.Match(p)
 	}
-	for i := range attributes {
-		if !m.attribute(&attributes[i], all.key(attributes[i].Name)) {
-			return false
-		}
-	}
-	return len(attributes) > 0 && m.holds(&p.root)
+
+	d := Document{fields: p.fields}
+	d.readAttributes(attributes)
+	return d.overflowed || d.Match(p)
 }
 
-type termState struct {
-	met      bool
-	lastSeen int32 // matcher.values when the term's field was last seen; 0 = never
-}
-
-// matcher tests the values of one message against the terms of a policy.
-type matcher struct {
-	states []termState // by the term's index
-	values int32       // how many values have been tested
-}
-
-func (m *matcher) holds(e *expression) bool {
-	if e.term != nil {
-		state := m.states[e.term.index]
-		return state.met || (state.lastSeen == 0 && e.term.absent)
+// Selects is Match for a search with a policy on the body. It rejects a body that has too many values to examine,
+// because an operator may delete what a search finds.
+func (p *Policy) Selects(body []byte) bool {
+	if p == nil {
+		return true
 	}
-	for i := range e.operands {
-		if m.holds(&e.operands[i]) == e.or {
-			return e.or
-		}
-	}
-	return !e.or
+	d := p.fields.Read(body)
+	return d != nil && d.Match(p)
 }
 
-func (m *matcher) test(terms []*term, v scalar) {
-	m.values++
-	for _, t := range terms {
-		state := &m.states[t.index]
-		state.lastSeen = m.values
-		for i := 0; i < len(t.conditions) && !state.met; i++ {
-			state.met = t.conditions[i].match(v)
-		}
-	}
-}
-
-// attribute tests an attribute. It returns false if the policy uses the attribute and its value is
-// not valid for its type; AWS filters such a message out.
-func (m *matcher) attribute(a *codec.Attribute, at candidates) bool {
-	terms := at.terms()
-	switch {
-	case terms == nil || a.Binary():
-	case a.DataType == "String.Array":
-		if !json.Valid(a.Value) {
-			return false
-		}
-		m.value(&cursor{rest: a.Value}, at)
-	case strings.HasPrefix(a.DataType, "Number"):
-		v, ok := numberScalar(string(a.Value))
-		if !ok {
-			return false
-		}
-		m.test(terms, v)
-	default:
-		m.test(terms, stringScalar(string(a.Value)))
-	}
-	return true
-}
-
-// object compares the values in a message body with the given fields of the filter policy. It returns false if the body
-// is not a JSON object.
-func (m *matcher) object(body []byte, at candidates) bool {
-	c := cursor{rest: body}
-	if !json.Valid(body) || c.peek() != '{' {
+// Covers reports whether p is a policy on the body whose fields were all read.
+func (d *Document) Covers(p *Policy) bool {
+	if p == nil || p.scope != Body {
 		return false
 	}
-	m.value(&c, at)
+	for _, t := range p.terms {
+		if _, ok := d.fields.find(t); !ok {
+			return false
+		}
+	}
 	return true
 }
 
-// value consumes one JSON value. json.Valid has limited the depth of the recursion.
-func (m *matcher) value(c *cursor, at candidates) {
-	switch c.peek() {
-	case '{':
-		for c.enter(); c.more(); {
-			key := c.token()
-			below := at
-			if len(at.fields) > 0 {
-				below = at.key(unquote(key))
-			}
-			m.value(c, below)
+// Match reports whether a policy accepts the message. The document must cover the policy.
+func (d *Document) Match(p *Policy) bool {
+	if d.invalid {
+		return false
+	}
+	for _, b := range p.branches {
+		if d.meets(b) {
+			return true
 		}
-	case '[':
-		for c.enter(); c.more(); {
-			isObject := c.peek() == '{'
-			before := m.values
-			m.value(c, at)
-			if isObject {
-				m.testAbsence(at, before)
-			}
+	}
+	return false
+}
+
+func (d *Document) meets(b branch) bool {
+	inArrays := make(branch, 0, maxKeys) // the terms that were met by an object of an array
+	for _, t := range b {
+		at, met := d.firstMatch(t)
+		if !met {
+			return false
 		}
-	default:
-		if token, terms := c.token(), at.terms(); terms != nil {
-			m.test(terms, tokenScalar(token))
+		if at != top {
+			inArrays = append(inArrays, t)
+		}
+	}
+	return len(inArrays) < 2 || d.meetsTogether(inArrays)
+}
+
+// firstMatch returns a node that meets a term.
+func (d *Document) firstMatch(t *term) (at int32, met bool) {
+	if t.absent && d.lacks(t) {
+		return top, true
+	}
+	for at := range d.matches(t) {
+		return at, true
+	}
+	return 0, false
+}
+
+// lacks reports whether the message, or an object of an array, lacks a term's field.
+func (d *Document) lacks(t *term) bool {
+	field, _ := d.fields.find(t)
+	i, complete := d.findComplete(field)
+	return !complete || d.complete[i].lastSeen == 0
+}
+
+// matches yields the node of each value that meets a term.
+func (d *Document) matches(t *term) iter.Seq[int32] {
+	return func(yield func(int32) bool) {
+		field, _ := d.fields.find(t)
+		all := between(d.values, func(v *value) int { return int(v.field - field) })
+
+		for i := range t.conditions {
+			c := &t.conditions[i]
+			values := all
+			if d.fields.list[field].sorted {
+				values = between(all, func(v *value) int { return c.locate(v.scalar) })
+			}
+			for j := range values {
+				v := &values[j]
+				ignored := v.unescaped && c.negated
+				if !ignored && c.match(v.scalar) && !yield(v.node) {
+					return
+				}
+			}
 		}
 	}
 }
 
-// testAbsence is called after reading an object inside an array. It marks {"exists": false} as met for the fields that
-// the object lacks. valuesAtStart is what m.values was at the start of the object.
-func (m *matcher) testAbsence(at candidates, valuesAtStart int32) {
-	for _, f := range at.fields {
-		if len(f.path) == at.depth {
-			continue // the field is the array itself
-		}
-		for _, t := range f.terms {
-			if state := &m.states[t.index]; t.absent && state.lastSeen <= valuesAtStart {
-				state.met = true
-			}
+// between returns the values for which locate returns zero. Its sign must not decrease along the values.
+func between(values []value, locate func(*value) int) []value {
+	values = values[sort.Search(len(values), func(i int) bool { return locate(&values[i]) >= 0 }):]
+	return values[:sort.Search(len(values), func(i int) bool { return locate(&values[i]) > 0 })]
+}
+
+// meetsTogether reports whether the terms can be met with at most one object of each array.
+func (d *Document) meetsTogether(terms branch) bool {
+	all := make([]choices, 1+len(d.nodes))
+	of := func(node int32) *choices { return &all[node-top] }
+
+	for i, t := range terms {
+		for at := range d.matches(t) {
+			*of(at) = of(at).and(1 << (1 << i))
 		}
 	}
-}
 
-// candidates are the policy's fields whose paths start with the JSON path that is being read.
-type candidates struct {
-	fields []field
-	depth  int // the length of the path that the fields share
-}
-
-// key narrows the candidates to those under a JSON key. Its cost does not depend on the length of the path so far.
-func (c candidates) key(name string) candidates { return c.narrow(name).narrow(".") }
-
-func (c candidates) narrow(text string) candidates {
-	from := sort.Search(len(c.fields), func(i int) bool { return c.fields[i].path[c.depth:] >= text })
-	rest := c.fields[from:]
-	n := sort.Search(len(rest), func(i int) bool { return !strings.HasPrefix(rest[i].path[c.depth:], text) })
-	return candidates{fields: rest[:n], depth: c.depth + len(text)}
-}
-
-// terms returns the policy's tests for exactly the current JSON path.
-func (c candidates) terms() []*term {
-	if len(c.fields) == 0 || len(c.fields[0].path) != c.depth {
-		return nil
+	for i := int32(len(d.nodes)) - 1; i > top; i-- {
+		n := d.nodes[i]
+		parent := of(n.parent)
+		if n.array {
+			*parent = parent.and(*of(i))
+		} else {
+			*parent |= *of(i) // only one object of the array may be used
+		}
 	}
-	return c.fields[0].terms
+
+	everyTerm := 1<<len(terms) - 1
+	return *of(top)&(1<<everyTerm) != 0
+}
+
+// choices lists the sets of terms that a node can meet at once. A set is a bit mask of up to maxKeys terms, and is
+// listed if the bit at that position is set.
+type choices uint32
+
+const _ choices = 1 << (1<<maxKeys - 1) // every set has a bit
+
+// and returns the choices of two independent parts of a message.
+func (c choices) and(other choices) choices {
+	both := c | other
+	for a := uint32(c); a != 0; a &= a - 1 {
+		for b := uint32(other); b != 0; b &= b - 1 {
+			both |= 1 << (bits.TrailingZeros32(a) | bits.TrailingZeros32(b))
+		}
+	}
+	return both
 }

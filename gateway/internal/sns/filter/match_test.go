@@ -1,9 +1,7 @@
 package filter
 
 import (
-	"bytes"
 	"encoding/json"
-	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -24,8 +22,22 @@ func mustParse(t testing.TB, policy string, scope Scope) *Policy {
 // values are separated by spaces.
 var conditions = []struct{ list, yes, no string }{
 	{`"rugby","tennis"`, `"rugby" "tennis" "\u0072ugby" ["golf","rugby"] [["tennis"]]`, `"Rugby" "rugby2" [] ["golf"] null`},
-	{`100,1.5`, `100 100.0 1e2 1.5 1.500001`, `"100" 101 1.50001 true`},
-	{`0`, `-0 0.000001`, `false null "0"`},
+	{`100,1.5`, `100 100.0 1e2 1.5 15E-1`, `"100" 101 1.500001 true`},
+	{`0`, `-0 -0.0 0e5`, `0.000001 -1e-300 false null "0"`},
+	{`-0.0`, `0`, `1e-9`},
+	{`0.1`, `0.10000000000000001 1e-1`, `0.1000001`},
+	{`9007199254740993`, `9007199254740993 9007199254740993.0`, `9007199254740992 -9007199254740993 "9007199254740993"`},
+	{`1e23`, `100000000000000000000000 10E22`, `99999999999999999999999 100000000000000000000001`},
+	{`{"exactly":"memo"}`, `"memo"`, `"Memo" "memos"`},
+	{`{"prefix":{"equals-ignore-case":"kä-"}}`, `"KÄ-7" "kä-" "\u212aÄ-"`, `"kä" "akä-" "" 1`},
+	{`{"suffix":{"equals-ignore-case":".äk"}}`, `"a.ÄK" ".äk" "a.ä\u212a"`, `"äk" ".äka" "" 1`},
+	{`{"anything-but":[0,0.731502,9007199254740993]}`, `0.000001 0.731504 9007199254740992`, `-0 731502e-6 9007199254740993`},
+	{`{"numeric":["=",0.731502]}`, `0.731502`, `0.731504 0.7315021`},
+	{`{"numeric":[">",0]}`, `0.000003 5e-324 1e999`, `0 -0 "a"`},
+	{`{"numeric":[">",1e-7,"<",3e-7]}`, `2e-7`, `1e-7 3e-7 0`},
+	{`{"numeric":[">=",1e-7,"<=",3e-7]}`, `1e-7 3e-7`, `0.9e-7 3.1e-7`},
+	{`{"numeric":[">",9999999999999999999]}`, `10000000000000000000 1e19`, `9999999999999999999 9999999999999999998`},
+	{`{"numeric":["<",-9007199254740992]}`, `-9007199254740993`, `-9007199254740992 9007199254740993`},
 	{`1700000000001`, `1700000000001`, `1700000000002`},
 	{`true`, `true [false,true]`, `false "true" 1`},
 	{`null`, `null [null]`, `"null" "" 0 false []`},
@@ -52,7 +64,7 @@ var conditions = []struct{ list, yes, no string }{
 	{`{"numeric":[">=",-1,"<",1]}`, `-1 0`, `1 -1.1`},
 	{`{"cidr":"10.0.0.7/24"}`, `"10.0.0.0" "10.0.0.255"`, `"10.0.1.0" "10.0.0.256" "::1" "a" 10`},
 	{`{"cidr":"2001:db8:1234:1a00::/64"}`, `"2001:0db8:1234:1a00:0000:0000:0000:0000"`, `"2001:db8:123f:1a01::" "10.0.0.1"`},
-	{`{"exists":true}`, `"a" 0 false [1]`, `null "" [] {"b":1}`},
+	{`{"exists":true}`, `"a" "" 0 false [1]`, `null [] {"b":1}`},
 	{`{"exists":false}`, `[] {"b":1}`, `"a" 0 null`},
 	{`"a",{"numeric":[">",5]},{"prefix":"x"}`, `"a" 6 "xy"`, `"b" 5`},
 }
@@ -68,6 +80,9 @@ func TestConditions(t *testing.T) {
 				}
 				if got := onAttributes.Match(nil, attributes("k", "String.Array", value)); got != want {
 					t.Errorf("%s on the array attribute %s = %v", policy, value, got)
+				}
+				if _, isNumber := numberScalar(value); isNumber && onAttributes.Match(nil, attributes("k", "Number", value)) != want {
+					t.Errorf("%s on the number attribute %s = %v", policy, value, !want)
 				}
 			}
 		}
@@ -103,10 +118,27 @@ func TestMatchAttributes(t *testing.T) {
 		{`{"a":[{"exists":false}]}`, attributes("a", "String.Array", "one hundred"), false},
 		{`{"a":[{"anything-but":1}]}`, attributes("a", "Number", "NaN"), false},
 		{`{"a":["x"]}`, attributes("a", "String", "x", "b", "String.Array", "["), true},
-		{`{"$or":["x"]}`, attributes("$or", "String", "x"), true},
+		{`{"$or":[{"prefix":"x"}]}`, attributes("$or", "String", "x"), true},
+		{`{"$or":[{"exactly":["x"]},{"b":["y"]}]}`, attributes("exactly", "String", "x"), true},
+		{`{"a":[9007199254740993]}`, attributes("a", "Number", "+09007199254740993"), true},
+
+		// A publisher may have escaped quotes and backslashes.
+		{`{"a":["A\\B"]}`, attributes("a", "String", `A\B`), true},
+		{`{"a":["A\\B"]}`, attributes("a", "String", `A\\B`), true},
+		{`{"a":["A\\\\B"]}`, attributes("a", "String", `A\\B`), true},
+		{`{"a":["A\\B"]}`, attributes("a", "String", `A\\\\B`), false},
+		{`{"a":["AB"]}`, attributes("a", "String", `A\B`), false},
+		{`{"a":["15\"\\"]}`, attributes("a", "String", `15\"\`), true},
+		{`{"a":[{"prefix":"A\\B"}]}`, attributes("a", "String", `A\\B\\C`), true},
+		{`{"a":[{"anything-but":"A\\B"}]}`, attributes("a", "String", `A\\B`), true},
+		{`{"a":[{"anything-but":"A\\\\B"}]}`, attributes("a", "String", `A\\B`), false},
 	} {
-		if got := mustParse(t, c.policy, Attributes).Match([]byte(`{"a":"x","b":1}`), c.attributes); got != c.want {
+		p := mustParse(t, c.policy, Attributes)
+		if got := p.Match([]byte(`{"a":"x","b":1}`), c.attributes); got != c.want {
 			t.Errorf("%s on %s = %v", c.policy, c.attributes, got)
+		}
+		if c.want && p.Signature()&SignatureOf(c.attributes) == 0 {
+			t.Errorf("the signature of %s rules out %s", c.policy, c.attributes)
 		}
 	}
 }
@@ -125,6 +157,20 @@ var bodies = []struct {
 	{`{"":{"":[1]}}`, `{"":{"":1}}`, true},
 	{`{"é":[1]}`, `{"\u00e9":1}`, true},
 	{`{"R":{"k":[1],"n":[2]}}`, `{"R":[{"k":0},[[{"k":1,"n":2}]]]}`, true},
+	{`{"R":{"k":[1],"n":[2]}}`, `{"R":[{"k":1},{"n":2}]}`, false},
+	{`{"R":{"k":[1],"n":[2]}}`, `{"R":[[{"k":1,"n":0},{"k":0,"n":2}]]}`, false},
+	{`{"R":{"k":[1],"n":[2]}}`, `{"R":[{"k":1},{"n":2},{"k":[0,1],"n":[2,0]}]}`, true},
+	{`{"R":{"k":[1],"n":[2]}}`, `{"R":[{"k":1}],"R":[{"n":2}]}`, true},
+	{`{"R.k":[1],"R.n":[2]}`, `{"R":[{"k":1},{"n":2}]}`, false},
+	{`{"R":{"k":[1]},"S":{"n":[2]}}`, `{"R":[{"k":0},{"k":1}],"S":[{"n":2},{"n":0}]}`, true},
+	{`{"R":{"k":[1],"S":{"n":[2]}}}`, `{"R":[{"k":1,"S":[{"n":0},{"n":2}]}]}`, true},
+	{`{"R":{"k":[1],"S":{"n":[2]}}}`, `{"R":[{"k":1,"S":[{"n":0}]},{"S":[{"n":2}]}]}`, false},
+	{`{"R":{"k":[1],"$or":[{"m":[1]},{"n":[1]}]}}`, `{"R":[{"k":1},{"m":1,"n":1}]}`, false},
+	{`{"R":{"k":[1],"$or":[{"m":[1]},{"n":[1]}]}}`, `{"R":[{"m":1},{"k":1,"n":1}]}`, true},
+	{`{"R":{"a":[1],"b":[1],"c":[1],"d":[1],"e":[1]}}`, `{"R":[{"a":1},{"a":1,"b":1,"c":1,"d":1,"e":1}]}`, true},
+	{`{"R":{"a":[1],"b":[1],"c":[1],"d":[1],"e":[1]}}`, `{"R":[{"a":1},{"b":1,"c":1,"d":1,"e":1}]}`, false},
+	{`{"a":{"b":[{"exists":false}],"c":[2]}}`, `{"a":[{"b":1,"c":2},{"c":1}]}`, true},
+	{`{"a":["A\\B"]}`, `{"a":"A\\\\B"}`, false},
 	{`{"a":{"b":[{"exists":false}]}}`, `{}`, true},
 	{`{"a":{"b":[{"exists":false}],"c":[2]}}`, `{"a":[{"b":1,"c":1},{"c":2}]}`, true},
 	{`{"a":{"b":[{"exists":false}]}}`, `{"a":[{"c":2},{"b":1}]}`, true},
@@ -157,12 +203,13 @@ func TestMatchIsLinear(t *testing.T) {
 		policy, body string
 		want         bool
 	}{
-		"wildcards":   {`{"k":[{"wildcard":"*a*a*b"}]}`, `{"k":"` + long + `"}`, false},
-		"many arrays": {`{"k99":[2]}`, `{` + numbered(`"k%d":[1,2]`, 100) + `}`, true},
-		"long path":   {`{"` + long + `":{"b":[1]}}`, `{"` + long + `":{` + strings.Repeat(`"b":0,`, 20_000) + `"b":1}}`, true},
-		"long lists":  {`{"k":[{"anything-but":[` + numbered("%d", 20_000) + `]}]}`, `{"k":[` + numbered("%d", 20_001) + `]}`, true},
-		"deep body":   {`{"k":[1]}`, `{"k":` + strings.Repeat("[", 9000) + "1" + strings.Repeat("]", 9000) + `}`, true},
-		"too deep":    {`{"k":[1]}`, `{"k":` + strings.Repeat("[", 50_000) + "1" + strings.Repeat("]", 50_000) + `}`, false},
+		"wildcards":    {`{"k":[{"wildcard":"*a*a*b"}]}`, `{"k":"` + long + `"}`, false},
+		"many arrays":  {`{"k99":[2]}`, `{` + numbered(`"k%d":[1,2]`, 100) + `}`, true},
+		"long path":    {`{"` + long + `":{"b":[1]}}`, `{"` + long + `":{` + strings.Repeat(`"b":0,`, 20_000) + `"b":1}}`, true},
+		"long lists":   {`{"k":[{"anything-but":[` + numbered("%d", 20_000) + `]}]}`, `{"k":[` + numbered("%d", 20_001) + `]}`, true},
+		"many objects": {`{"k":{"a":[1],"b":[1]}}`, `{"k":[` + strings.Repeat(`{"a":1},{"b":1},`, 20_000) + `{}]}`, false},
+		"deep body":    {`{"k":[1]}`, `{"k":` + strings.Repeat("[", 9000) + "1" + strings.Repeat("]", 9000) + `}`, true},
+		"too deep":     {`{"k":[1]}`, `{"k":` + strings.Repeat("[", 50_000) + "1" + strings.Repeat("]", 50_000) + `}`, false},
 	} {
 		if got := mustParse(t, c.policy, Body).Match([]byte(c.body), nil); got != c.want {
 			t.Errorf("%s: match = %v", name, got)
@@ -170,7 +217,31 @@ func TestMatchIsLinear(t *testing.T) {
 	}
 }
 
-// FuzzMatch compares the cursor and the path search with a search of the decoded body.
+func TestBodyWithTooManyValuesIsDeliveredButNotSelected(t *testing.T) {
+	p := mustParse(t, `{"k":[1]}`, Body)
+	for zeros, want := range map[int]bool{1<<19 - 1: false, 1<<19 + 1: true} {
+		body := []byte(`{"k":[` + strings.Repeat("0,", zeros-1) + `0]}`)
+		if got := p.Match(body, nil); got != want || p.Selects(body) {
+			t.Errorf("%d values: match = %v, want %v; selected = %v", zeros, got, want, p.Selects(body))
+		}
+	}
+}
+
+func TestDocumentKeepsOnlyTheTestedValues(t *testing.T) {
+	fields := FieldsOf([]*Policy{nil, mustParse(t, `{"tenant":["a"],"items":{"gift":[true]}}`, Body), mustParse(t, `{"note":["a"]}`, Attributes)})
+	d := fields.Read([]byte(`{"tenant":"a","note":"` + strings.Repeat("x", 9000) + `","items":[` + numbered(`{"sku":[%d]}`, 9000) + `]}`))
+	if d.Bytes() > 256 || d.Weight() != 3 {
+		t.Errorf("the document has %d bytes and the weight %d, want those of one short value", d.Bytes(), d.Weight())
+	}
+
+	for policy, want := range map[string]bool{`{"tenant":[1]}`: true, `{"tenant":[{"exists":false}]}`: false, `{"tenant":[1],"note":[1]}`: false} {
+		if got := d.Covers(mustParse(t, policy, Body)); got != want || d.Covers(mustParse(t, policy, Attributes)) {
+			t.Errorf("Covers(%s) = %v, want %v, and only for the body", policy, got, want)
+		}
+	}
+}
+
+// FuzzMatch compares the matcher with the naive one.
 func FuzzMatch(f *testing.F) {
 	for _, c := range bodies {
 		f.Add(c.policy, []byte(c.body))
@@ -189,55 +260,12 @@ func FuzzMatch(f *testing.F) {
 		if err != nil || p == nil {
 			return
 		}
-		got, want := p.Match(body, nil), false
-		if json.Valid(body) && bytes.TrimSpace(body)[0] == '{' {
-			if !utf8.Valid(body) {
-				return // the decoder replaces invalid bytes
-			}
-			m := matcher{states: make([]termState, p.terms)}
-			d := json.NewDecoder(bytes.NewReader(body))
-			d.UseNumber()
-			visit(d, "", p, &m)
-			want = m.holds(&p.root)
+		got := p.Match(body, nil)
+		if json.Valid(body) && (!utf8.Valid(body) || len(body) > 200) {
+			return // The naive matcher replaces invalid bytes, and its time is not linear.
 		}
-		if got != want {
+		if got != naiveBody(policy, string(body)) {
 			t.Errorf("%s on %s = %v", policy, body, got)
 		}
 	})
-}
-
-// visit tests each scalar of the next value, which must be valid. It returns their paths, and
-// whether the value is an object.
-func visit(d *json.Decoder, path string, p *Policy, m *matcher) (paths []string, isObject bool) {
-	token, _ := d.Token()
-	if token != json.Delim('{') && token != json.Delim('[') {
-		v, _ := parseScalar(token)
-		if n, ok := token.(json.Number); ok {
-			v, _ = numberScalar(string(n))
-		}
-		for _, field := range p.fields {
-			if field.path == path {
-				m.test(field.terms, v)
-			}
-		}
-		return []string{path}, false
-	}
-	for isObject = token == json.Delim('{'); d.More(); {
-		below := path
-		if isObject {
-			key, _ := d.Token()
-			name, _ := key.(string)
-			below += name + "."
-		}
-		found, object := visit(d, below, p, m)
-		paths = append(paths, found...)
-		for _, field := range p.fields {
-			lacks := !isObject && object && field.path != path && strings.HasPrefix(field.path, path) && !slices.Contains(found, field.path)
-			for _, t := range field.terms {
-				m.states[t.index].met = m.states[t.index].met || lacks && t.absent
-			}
-		}
-	}
-	_, _ = d.Token()
-	return paths, isObject
 }

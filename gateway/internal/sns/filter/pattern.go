@@ -1,11 +1,14 @@
 package filter
 
-import "strings"
+import (
+	"strings"
+	"unicode/utf8"
+)
 
 // pattern is a string pattern, split at its wildcards. The prefix "a" is {"a", ""}, and the suffix "a" is {"", "a"}.
 type pattern struct {
 	parts      []string
-	ignoreCase bool // only with a single part
+	ignoreCase bool // only for a whole string, a prefix or a suffix
 }
 
 func parsePattern(operator, text string) (pattern, error) {
@@ -61,9 +64,32 @@ func (p *pattern) match(text string) bool {
 	if last == 0 {
 		return text == p.parts[0] || (p.ignoreCase && strings.EqualFold(text, p.parts[0]))
 	}
+	if p.ignoreCase {
+		return hasPrefixFold(text, p.parts[0]) && hasSuffixFold(text, p.parts[last])
+	}
 	text, ok := strings.CutPrefix(text, p.parts[0])
 	for i := 1; ok && i < last; i++ {
 		_, text, ok = strings.Cut(text, p.parts[i])
 	}
 	return ok && strings.HasSuffix(text, p.parts[last])
+}
+
+// hasPrefixFold and hasSuffixFold count characters, because the two cases of a letter can differ in length.
+
+func hasPrefixFold(text, prefix string) bool {
+	end := 0
+	for range prefix {
+		_, size := utf8.DecodeRuneInString(text[end:])
+		end += size
+	}
+	return strings.EqualFold(text[:end], prefix)
+}
+
+func hasSuffixFold(text, suffix string) bool {
+	start := len(text)
+	for range suffix {
+		_, size := utf8.DecodeLastRuneInString(text[:start])
+		start -= size
+	}
+	return strings.EqualFold(text[start:], suffix)
 }

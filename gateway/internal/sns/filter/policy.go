@@ -44,55 +44,43 @@ func ParseScope(text string) (Scope, error) {
 
 // Policy is a parsed filter policy. It is safe for concurrent use. A nil Policy matches every message.
 type Policy struct {
-	scope  Scope
-	root   expression
-	fields []field // sorted by path
-	terms  int
+	scope    Scope
+	branches []branch
+	terms    []*term
+	fields   *Fields
 }
 
 // Scope returns the part of a message that the policy tests.
 func (p *Policy) Scope() Scope { return p.scope }
 
-// expression is a term, or the AND or OR of its operands.
-type expression struct {
-	term     *term
-	or       bool
-	operands []expression
-}
+// branch is a list of terms that must hold together. The limits allow maxCombinations branches of maxKeys terms.
+type branch []*term
 
 // term is a leaf key of the policy with its array of conditions.
 type term struct {
-	index      int // among the policy's terms
+	path       string // each key is followed by a period
 	conditions []condition
 	absent     bool // has {"exists": false}
 }
 
-// field holds the terms that test the same value of a message.
-type field struct {
-	path  string // each key is followed by a period
-	terms []*term
-}
+// ErrMalformedOr is the error of Parse for a policy whose $or is not an array of objects.
+var ErrMalformedOr = invalid(`$or must be an array of at least two objects, such as [{"a": [1]}, {"b": [2]}]`)
 
 // Parse parses the text of a policy. It returns nil for "" and "{}", which remove a subscription's
 // policy. An error's text is what follows "Invalid parameter: " in AWS's error message.
 func Parse(text string, scope Scope) (*Policy, error) {
-	if text == "" {
-		return nil, nil
+	p := parser{scope: scope}
+	policy, err := p.policy(text)
+	if err == nil && p.malformedOr {
+		return nil, ErrMalformedOr
 	}
-	object, err := decode(text)
-	if err != nil || len(object) == 0 {
-		return nil, err
-	}
-	p := parser{scope: scope, fields: make(map[string][]*term)}
-	root, _, err := p.object(object, "", 1)
-	if err != nil {
-		return nil, err
-	}
-	policy := &Policy{scope: scope, root: root, terms: p.terms}
-	for _, path := range slices.Sorted(maps.Keys(p.fields)) {
-		policy.fields = append(policy.fields, field{path: path, terms: p.fields[path]})
-	}
-	return policy, nil
+	return policy, err
+}
+
+// ParseStored is like [Parse], but takes a malformed $or as an ordinary key, because subscriptions were stored with it.
+func ParseStored(text string, scope Scope) (*Policy, error) {
+	p := parser{scope: scope}
+	return p.policy(text)
 }
 
 func decode(text string) (map[string]any, error) {
@@ -141,44 +129,72 @@ func (c cost) check() error {
 	return nil
 }
 
-// parser builds the expression of a policy. It stops at the first limit that is exceeded.
+// parser builds the branches of a policy. It stops at the first limit that is exceeded.
 type parser struct {
 	scope          Scope
-	fields         map[string][]*term // by path
-	terms          int
+	terms          []*term
 	pathBytes      int
 	wildcardPoints int
+	malformedOr    bool
+}
+
+func (p *parser) policy(text string) (*Policy, error) {
+	if text == "" {
+		return nil, nil
+	}
+	object, err := decode(text)
+	if err != nil || len(object) == 0 {
+		return nil, err
+	}
+
+	branches, _, err := p.object(object, "", 1)
+	if err != nil {
+		return nil, err
+	}
+	return &Policy{scope: p.scope, branches: branches, terms: p.terms, fields: newFields(p.terms)}, nil
 }
 
 // object parses the keys of an object at a nesting level, which is 1 at the top.
-func (p *parser) object(object map[string]any, path string, level int) (expression, cost, error) {
+func (p *parser) object(object map[string]any, path string, level int) ([]branch, cost, error) {
 	if len(object) == 0 {
-		return expression{}, cost{}, invalid("Empty objects are not allowed")
+		return nil, cost{}, invalid("Empty objects are not allowed")
 	}
-	var all expression
+	all := []branch{nil}
 	total := cost{combinations: 1}
 	for _, key := range slices.Sorted(maps.Keys(object)) {
-		e, c, err := p.member(key, object[key], path, level)
+		branches, c, err := p.member(key, object[key], path, level)
 		if err != nil {
-			return expression{}, cost{}, err
+			return nil, cost{}, err
 		}
 		total = cost{keys: total.keys + c.keys, combinations: total.combinations * c.combinations}
 		if err := total.check(); err != nil {
-			return expression{}, cost{}, err
+			return nil, cost{}, err
 		}
-		all.operands = append(all.operands, e)
+		all = product(all, branches)
 	}
 	return all, total, nil
 }
 
-func (p *parser) member(key string, value any, path string, level int) (expression, cost, error) {
+// product joins each branch of left with each branch of right.
+func product(left, right []branch) (both []branch) {
+	for _, a := range left {
+		for _, b := range right {
+			both = append(both, slices.Concat(a, b))
+		}
+	}
+	return both
+}
+
+func (p *parser) member(key string, value any, path string, level int) ([]branch, cost, error) {
 	if objects := alternatives(key, value); objects != nil {
 		return p.or(objects, path, level)
 	}
+	p.malformedOr = p.malformedOr || (key == "$or" && !isArrayOfObjects(value))
+
 	// Limit the total length of the paths, because a long key is repeated in the path of every key below it.
 	p.pathBytes += len(path) + len(key)
 	if p.pathBytes > 2*MaxBytes {
-		return expression{}, cost{}, tooComplex()
+		return nil, cost{}, tooComplex()
 	}
 	path += key + "."
 	switch value := value.(type) {
@@ -186,18 +202,18 @@ func (p *parser) member(key string, value any, path string, level int) (expressi
 		return p.term(value, path, level)
 	case map[string]any:
 		if p.scope != Body && level > 1 {
-			return expression{}, cost{}, nestedAttributes()
+			return nil, cost{}, nestedAttributes()
 		}
 		if level >= maxCombinations {
-			return expression{}, cost{}, tooComplex()
+			return nil, cost{}, tooComplex()
 		}
-		e, c, err := p.object(value, path, level+1)
+		branches, c, err := p.object(value, path, level+1)
 		if err == nil && p.scope != Body { // AWS reports the errors inside the object first
 			err = nestedAttributes()
 		}
-		return e, c, err
+		return branches, c, err
 	}
-	return expression{}, cost{}, invalid("%.100q must be an object or an array", key)
+	return nil, cost{}, invalid("%.100q must be an object or an array", key)
 }
 
 // alternatives returns the operands of an OR, or nil if the member is an ordinary key. "$or" is an
@@ -214,7 +230,7 @@ func alternatives(key string, value any) []map[string]any {
 			return nil
 		}
 		for key := range object {
-			if isOperator(key) {
+			if isReserved(key) {
 				return nil
 			}
 		}
@@ -223,39 +239,47 @@ func alternatives(key string, value any) []map[string]any {
 	return objects
 }
 
-func (p *parser) or(objects []map[string]any, path string, level int) (expression, cost, error) {
-	either := expression{or: true}
+func isArrayOfObjects(value any) bool {
+	list, isArray := value.([]any)
+	return isArray && !slices.ContainsFunc(list, func(element any) bool {
+		_, isObject := element.(map[string]any)
+		return !isObject
+	})
+}
+
+func (p *parser) or(objects []map[string]any, path string, level int) ([]branch, cost, error) {
+	var either []branch
 	var total cost
 	for _, object := range objects {
-		e, c, err := p.object(object, path, level)
+		branches, c, err := p.object(object, path, level)
 		if err != nil {
-			return expression{}, cost{}, err
+			return nil, cost{}, err
 		}
 		total = cost{keys: max(total.keys, c.keys), combinations: total.combinations + c.combinations}
 		if err := total.check(); err != nil {
-			return expression{}, cost{}, err
+			return nil, cost{}, err
 		}
-		either.operands = append(either.operands, e)
+		either = append(either, branches...)
 	}
 	return either, total, nil
 }
 
-func (p *parser) term(list []any, path string, level int) (expression, cost, error) {
+func (p *parser) term(list []any, path string, level int) ([]branch, cost, error) {
 	if len(list) == 0 {
-		return expression{}, cost{}, invalid("Empty arrays are not allowed")
+		return nil, cost{}, invalid("Empty arrays are not allowed")
 	}
-	t := &term{index: p.terms}
+	t := &term{path: path}
 	c := cost{keys: 1}
 	points := 0
 	wildcards := false
 	for _, element := range list {
 		next, err := parseCondition(element)
 		if err != nil {
-			return expression{}, cost{}, err
+			return nil, cost{}, err
 		}
 		c.combinations += max(1, len(next.patterns)) * level
 		if err := c.check(); err != nil {
-			return expression{}, cost{}, err
+			return nil, cost{}, err
 		}
 		points += next.points
 		wildcards = wildcards || next.wildcard
@@ -265,10 +289,9 @@ func (p *parser) term(list []any, path string, level int) (expression, cost, err
 	if wildcards {
 		p.wildcardPoints += points * len(list)
 		if p.wildcardPoints > maxWildcardPoints {
-			return expression{}, cost{}, invalid("Filter policy is too complex: wildcard complexity exceeds %d points", maxWildcardPoints)
+			return nil, cost{}, invalid("Filter policy is too complex: wildcard complexity exceeds %d points", maxWildcardPoints)
 		}
 	}
-	p.terms++
-	p.fields[path] = append(p.fields[path], t)
-	return expression{term: t}, c, nil
+	p.terms = append(p.terms, t)
+	return []branch{{t}}, c, nil
 }

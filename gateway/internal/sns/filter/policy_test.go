@@ -1,6 +1,7 @@
 package filter
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -38,6 +39,10 @@ var rejected = []struct{ policy, want string }{
 	{`{"a":[{"wrong":true}]}`, "Unrecognized match type wrong"},
 	{`{"a":[{"prefix":"a","suffix":"b"}]}`, "Only one key allowed in match expression"},
 	{`{"a":[{"prefix":1}]}`, "prefix match pattern must be a string"},
+	{`{"a":[{"prefix":{"equals-ignore-case":1}}]}`, "prefix match pattern must be a string"},
+	{`{"a":[{"prefix":{"equals-ignore-case":"a","b":"c"}}]}`, "prefix match pattern must be a string"},
+	{`{"a":[{"suffix":{"wildcard":"a"}}]}`, "suffix match pattern must be a string"},
+	{`{"a":[{"exactly":1}]}`, "exact match pattern must be a string"},
 	{`{"a":[{"suffix":["a"]}]}`, "suffix match pattern must be a string"},
 	{`{"a":[{"equals-ignore-case":null}]}`, "equals-ignore-case match pattern must be a string"},
 	{`{"a":[{"exists":"no"}]}`, "exists match pattern must be either true or false."},
@@ -97,6 +102,23 @@ func TestParseRejects(t *testing.T) {
 	for _, c := range rejected {
 		if p, err := Parse(c.policy, Body); p != nil || err == nil || err.Error() != "FilterPolicy: "+c.want {
 			t.Errorf("Parse(%.80s) = %v, want %q", c.policy, err, c.want)
+		}
+	}
+}
+
+func TestMalformedOrIsAnOrdinaryKeyOnlyIfStored(t *testing.T) {
+	for policy, body := range map[string]string{
+		`{"$or":{"a":[1],"b":[2]}}`:             `{"$or":{"a":1,"b":2}}`,
+		`{"$or":["a","b"]}`:                     `{"$or":"b"}`,
+		`{"$or":[{"prefix":"a"},"b"]}`:          `{"$or":"b"}`,
+		`{"x":{"$or":[{"y":[1]},{"$or":[1]}]}}`: `{"x":{"$or":1}}`,
+	} {
+		if p, err := Parse(policy, Body); p != nil || !errors.Is(err, ErrMalformedOr) {
+			t.Errorf("Parse(%s) = %v, want %v", policy, err, ErrMalformedOr)
+		}
+		p, err := ParseStored(policy, Body)
+		if err != nil || !p.Match([]byte(body), nil) || p.Match([]byte(`{"a":1,"b":2}`), nil) {
+			t.Errorf("ParseStored(%s) = %v, want a policy that matches only %s", policy, err, body)
 		}
 	}
 }

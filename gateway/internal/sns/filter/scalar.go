@@ -1,13 +1,15 @@
 package filter
 
 import (
+	"cmp"
 	"encoding/json"
 	"math"
 	"net/netip"
 	"strconv"
+	"strings"
 )
 
-type scalarKind int
+type scalarKind uint8
 
 const (
 	scalarNull scalarKind = iota
@@ -17,40 +19,61 @@ const (
 	scalarString
 )
 
+// From inexactFrom on, a float64 stands for several integers, so a scalar also keeps the digits. It does so up to
+// maxExact, because a Number attribute has at most 38 digits.
+const inexactFrom, maxExact = 1 << 53, 1e38
+
 // scalar is a JSON value other than an object or an array. Equal values are equal scalars.
 type scalar struct {
-	kind    scalarKind
-	number  float64
-	text    string
-	address netip.Addr // valid if text is an IP address
+	text   string // a string, or the digits of a large integer
+	number float64
+	kind   scalarKind
 }
 
-func stringScalar(text string) scalar {
-	v := scalar{kind: scalarString, text: text}
+func stringScalar(text string) scalar { return scalar{kind: scalarString, text: text} }
+
+// compare orders scalars by kind, and then by value.
+func (v scalar) compare(w scalar) int {
+	switch {
+	case v.kind != w.kind:
+		return cmp.Compare(v.kind, w.kind)
+	case v.kind != scalarNumber:
+		return strings.Compare(v.text, w.text)
+	case v.number != w.number:
+		return cmp.Compare(v.number, w.number)
+	}
+
+	magnitude := cmp.Or(cmp.Compare(len(v.text), len(w.text)), strings.Compare(v.text, w.text))
+	if v.number < 0 {
+		return -magnitude
+	}
+	return magnitude
+}
+
+// address returns the IP address in a string, or else the zero address.
+func (v scalar) address() (address netip.Addr) {
 	// A failed parse allocates an error, so first rule out text that cannot be an IP address.
-	if len(text) <= len("0000:0000:0000:0000:0000:ffff:255.255.255.255") && looksLikeAddress(text) {
-		v.address, _ = netip.ParseAddr(text) // other text keeps the zero address
+	short := len(v.text) <= len("0000:0000:0000:0000:0000:ffff:255.255.255.255")
+	if short && strings.ContainsAny(v.text[:min(len(v.text), len("ffff:"))], ".:") {
+		address, _ = netip.ParseAddr(v.text) // other text keeps the zero address
 	}
-	return v
+	return address
 }
 
-func looksLikeAddress(text string) bool {
-	for i := range min(len(text), len("ffff:")) {
-		if text[i] == '.' || text[i] == ':' {
-			return true
-		}
-	}
-	return false
-}
-
-// numberScalar parses a decimal number. AWS compares numbers up to 10^9 with five digits after the
-// decimal point; larger ones are compared as they are.
+// numberScalar parses a decimal number. An integer without an exponent is exact, so that 64-bit IDs stay distinct. Any
+// other number has the precision of a float64, so that it does not matter how many digits a publisher prints.
 func numberScalar(text string) (v scalar, ok bool) {
 	n, err := strconv.ParseFloat(text, 64)
-	if math.Abs(n) <= 1e9 {
-		n = math.Round(n*1e5) / 1e5
+	v = scalar{kind: scalarNumber, number: n}
+
+	if size := math.Abs(n); size >= inexactFrom && size <= maxExact {
+		if strings.ContainsAny(text, "eExX") {
+			text = strconv.FormatFloat(n, 'f', -1, 64)
+		}
+		whole, _, _ := strings.Cut(text, ".")
+		v.text = strings.Clone(strings.TrimLeft(whole, "+-0"))
 	}
-	return scalar{kind: scalarNumber, number: n}, err == nil && !math.IsNaN(n) && !math.IsInf(n, 0)
+	return v, err == nil && !math.IsNaN(n) && !math.IsInf(n, 0)
 }
 
 // parseScalar converts a value of a policy.

@@ -27,6 +27,9 @@ func SignatureOf(attributes []codec.Attribute) Signature {
 			return anything
 		}
 		s |= signatureOf(attributes[i].Value)
+		if plain := unescape(attributes[i].Value); plain != nil {
+			s |= signatureOf(plain)
+		}
 	}
 	return s
 }
@@ -36,30 +39,32 @@ func (p *Policy) Signature() Signature {
 	if p == nil || p.scope == Body {
 		return anything
 	}
-	return p.root.signature()
+
+	var s Signature
+	for _, b := range p.branches {
+		s |= b.signature()
+	}
+	return s
 }
 
-func (e *expression) signature() (s Signature) {
-	switch {
-	case e.term != nil:
-		for i := range e.term.conditions {
-			c := &e.term.conditions[i]
-			if c.kind != kindEqual || c.negated || c.value.kind != scalarString {
-				return anything
-			}
-			s |= signatureOf([]byte(c.value.text))
+// signature returns that of the most selective term, which is enough because all terms must hold.
+func (b branch) signature() Signature {
+	s := anything
+	for _, t := range b {
+		if next := t.signature(); bits.OnesCount64(uint64(next)) < bits.OnesCount64(uint64(s)) {
+			s = next
 		}
-	case e.or:
-		for i := range e.operands {
-			s |= e.operands[i].signature()
+	}
+	return s
+}
+
+func (t *term) signature() (s Signature) {
+	for i := range t.conditions {
+		c := &t.conditions[i]
+		if c.kind != kindEqual || c.negated || c.value.kind != scalarString {
+			return anything
 		}
-	default: // all operands must hold, so the most selective one is enough
-		s = anything
-		for i := range e.operands {
-			if next := e.operands[i].signature(); bits.OnesCount64(uint64(next)) < bits.OnesCount64(uint64(s)) {
-				s = next
-			}
-		}
+		s |= signatureOf([]byte(c.value.text))
 	}
 	return s
 }
