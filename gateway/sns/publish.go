@@ -14,6 +14,9 @@ import (
 // maxSubject is in characters.
 const maxSubject = 100
 
+// ErrSubject is the error of CheckPublish for an invalid Subject. Unlike the others, it fails only one entry of a batch.
+var ErrSubject = Invalid("Subject")
+
 // Size returns the size of a message as SNS counts it: the text, and the names, data types and
 // values of its attributes.
 func (e *Entry) Size() int {
@@ -26,7 +29,7 @@ func CheckPublish(e *Entry, rules api.SendRules) (body []byte, err error) {
 	case len(e.Message) == 0:
 		return nil, Invalid("Empty message")
 	case e.Subject.Set && !validSubject(e.Subject.Value):
-		return nil, Invalid("Subject")
+		return nil, ErrSubject
 	case e.Size() > rules.MaxBytes:
 		return nil, Invalid("Message too long")
 	}
