@@ -2,6 +2,7 @@ package wire
 
 import (
 	"encoding/base64"
+	"math"
 	"strconv"
 
 	"sqsgate/gateway/api"
@@ -179,12 +180,21 @@ func (p *parser) int(to *api.Int) error {
 	if err := p.number(); err != nil {
 		return err
 	}
-	n, err := strconv.ParseInt(string(p.buf[start:p.pos]), 10, 64)
-	if err != nil {
+	n, ok := wholeNumber(string(p.buf[start:p.pos]))
+	if !ok {
 		return serialization("NUMBER_VALUE cannot be converted to Integer")
 	}
 	*to = api.Int{Value: n, Set: true}
 	return nil
+}
+
+// wholeNumber parses a JSON number without a fraction. As at AWS, it may be written like 2.0.
+func wholeNumber(text string) (int64, bool) {
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
+		return n, true
+	}
+	f, err := strconv.ParseFloat(text, 64)
+	return int64(f), err == nil && f == math.Trunc(f) && math.Abs(f) < 1<<53
 }
 
 func (p *parser) strings(to *[]string) error {

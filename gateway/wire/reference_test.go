@@ -71,6 +71,10 @@ func refInt(raw []byte) (api.Int, error) {
 	}
 	var n int64
 	err := json.Unmarshal(raw, &n)
+	var f float64
+	if err != nil && json.Unmarshal(raw, &f) == nil && f > -1<<53 && f < 1<<53 && f == float64(int64(f)) {
+		n, err = int64(f), nil
+	}
 	return api.Int{Value: n, Set: true}, err
 }
 
