@@ -101,8 +101,7 @@ func ruleOf(name string) (attrRule, bool) {
 	case AttrKmsKey:
 		return attrRule{kind: attrText}, true
 	case AttrKmsReuse:
-		// GetQueueAttributes at AWS does not return the default of 300, so the rule has none.
-		return attrRule{kind: attrInt, min: 60, max: 86400}, true
+		return attrRule{kind: attrInt, min: 60, max: 86400, value: "300"}, true
 	case AttrManagedSSE:
 		return attrRule{kind: attrBool, value: "true"}, true
 	case AttrPolicy, AttrRedrivePolicy, AttrRedriveAllowPolicy:
@@ -336,9 +335,6 @@ func Differs(asked, stored map[string]string) string {
 		want := asked[name]
 		have := QueueValue(stored, name)
 		rule, _ := ruleOf(name)
-		if name == AttrKmsReuse && have == "" {
-			have = "300"
-		}
 		if rule.kind == attrJSON && want != "" && have != "" {
 			if !samePolicy(name, want, have) {
 				return name
