@@ -3,18 +3,14 @@ package filter
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"slices"
-	"strings"
-
-	"sqsgate/codec"
 )
 
 // maxEntries bounds the values and the nodes of a Document, and with that its memory. Each takes at least two bytes of
 // JSON, so only a body of over 1 MiB can have more.
 const maxEntries = 1 << 19
 
-// Document holds the values that one message has in a set of fields. It does not refer to the message's memory.
+// Document holds the values that one body has in a set of fields. It does not refer to the message's memory.
 type Document struct {
 	fields     *Fields
 	invalid    bool    // no policy matches the message
@@ -31,8 +27,6 @@ type value struct {
 	scalar
 	field int32
 	node  int32 // the innermost object of an array that contains the value, or top
-	// unescaped marks the second form of an attribute that has escapes. anything-but ignores it.
-	unescaped bool
 }
 
 // node is an array, or an object in an array. An array within an array counts as part of the outer one.
@@ -54,12 +48,15 @@ type presence struct {
 func (f *Fields) Read(body []byte) *Document {
 	d := &Document{fields: f}
 	c := cursor{rest: body}
-	if !json.Valid(body) || c.peek() != '{' {
+	if !valid(body) || c.peek() != '{' {
 		d.invalid = true
 		return d
 	}
 
-	d.begin()
+	d.complete = make([]presence, len(f.absent))
+	for i, field := range f.absent {
+		d.complete[i].field = field
+	}
 	d.readObject(&c, candidates{fields: f.list}, top)
 	if d.overflowed {
 		return nil
@@ -70,82 +67,33 @@ func (f *Fields) Read(body []byte) *Document {
 
 // Bytes returns the document's approximate size in memory.
 func (d *Document) Bytes() int {
-	return 128 + 48*cap(d.values) + 8*(cap(d.nodes)+cap(d.complete)) + d.textBytes
+	return 128 + 40*cap(d.values) + 8*(cap(d.nodes)+cap(d.complete)) + d.textBytes
 }
 
 // Weight returns the size of the smallest JSON text with as many values and characters. The time of a match is linear
 // in it.
 func (d *Document) Weight() int { return 2*(len(d.values)+len(d.nodes)) + d.textBytes }
 
-func (d *Document) begin() {
-	d.complete = make([]presence, len(d.fields.absent))
-	for i, f := range d.fields.absent {
-		d.complete[i].field = f
-	}
-}
-
 func (d *Document) sort() {
 	fields := d.fields.list
 	slices.SortFunc(d.values, func(a, b value) int {
 		if a.field != b.field || !fields[a.field].sorted {
-			return cmp.Compare(a.field, b.field)
+			return int(a.field - b.field)
 		}
 		return a.compare(b.scalar)
 	})
 }
 
-// readAttributes keeps the values of the attributes that are fields. If one of them is not valid for its type, AWS
-// filters the message out.
-func (d *Document) readAttributes(attributes []codec.Attribute) {
-	d.begin()
-	d.invalid = len(attributes) == 0
-
-	for i := range attributes {
-		a := &attributes[i]
-		at := candidates{fields: d.fields.list}.key(a.Name)
-		switch {
-		case !at.isField() || a.Binary():
-		case a.DataType == "String.Array":
-			if !json.Valid(a.Value) {
-				d.invalid = true
-				return
-			}
-			d.readValue(&cursor{rest: a.Value}, at, top)
-		case strings.HasPrefix(a.DataType, "Number"):
-			v, ok := numberScalar(string(a.Value))
-			d.invalid = d.invalid || !ok
-			d.add(value{scalar: v, field: at.first, node: top})
-		default:
-			d.add(value{scalar: stringScalar(string(a.Value)), field: at.first, node: top})
-			if plain := unescape(a.Value); plain != nil {
-				d.add(value{scalar: stringScalar(string(plain)), field: at.first, node: top, unescaped: true})
-			}
-		}
-	}
-	d.sort()
-}
-
-// unescape removes the backslashes that AWS wants in front of each quote and backslash of a filtered attribute. It returns
-// nil if the text has no backslash.
-func unescape(text []byte) []byte {
-	if bytes.IndexByte(text, '\\') < 0 {
-		return nil
-	}
-
-	plain := make([]byte, 0, len(text))
-	for i := 0; i < len(text); i++ {
-		if text[i] == '\\' && i+1 < len(text) && (text[i+1] == '\\' || text[i+1] == '"') {
-			i++
-		}
-		plain = append(plain, text[i])
-	}
-	return plain
-}
-
 func (d *Document) add(v value) {
+	if len(d.values) == cap(d.values) { // append would grow a long slice in many small steps
+		d.values = slices.Grow(d.values, 2*len(d.values))
+	}
 	d.values = append(d.values, v)
 	d.textBytes += len(v.text)
 	d.overflowed = d.overflowed || len(d.values)+len(d.nodes) > maxEntries
+	if !d.fields.list[v.field].absent {
+		return
+	}
 	if i, found := d.findComplete(v.field); found {
 		d.complete[i].lastSeen = int32(len(d.values))
 	}
@@ -155,7 +103,7 @@ func (d *Document) findComplete(field int32) (int, bool) {
 	return slices.BinarySearchFunc(d.complete, field, func(p presence, field int32) int { return cmp.Compare(p.field, field) })
 }
 
-// readValue consumes one JSON value that lies within the node parent. json.Valid has limited the depth of the recursion.
+// readValue consumes one JSON value that lies within the node parent. maxDepth limits the recursion.
 func (d *Document) readValue(c *cursor, at candidates, parent int32) {
 	switch first := c.peek(); {
 	case len(at.fields) == 0 || d.overflowed:
@@ -214,6 +162,10 @@ func (d *Document) readArray(c *cursor, at candidates, array int32) {
 // noteAbsence is called after reading an object inside an array. It removes the fields that the object lacks from
 // d.complete. valuesAtStart is the number of values at the start of the object.
 func (d *Document) noteAbsence(at candidates, valuesAtStart int32) {
+	if len(d.complete) == 0 {
+		return
+	}
+
 	first := at.first
 	if at.isField() { // that field is the array itself
 		first++

@@ -32,13 +32,16 @@ func FieldsOf(policies []*Policy) *Fields {
 	if len(terms) == 0 {
 		return nil
 	}
+	sortByPath(terms)
 	return newFields(terms)
 }
 
-// newFields reorders terms.
-func newFields(terms []*term) *Fields {
+func sortByPath(terms []*term) {
 	slices.SortFunc(terms, func(a, b *term) int { return strings.Compare(a.path, b.path) })
+}
 
+// newFields returns the fields of terms that are sorted by path.
+func newFields(terms []*term) *Fields {
 	all := new(Fields)
 	for len(terms) > 0 {
 		f := field{path: terms[0].path}
@@ -80,18 +83,23 @@ type candidates struct {
 
 // key narrows the candidates to those under a JSON key. Its cost does not depend on the length of the path so far.
 func (c candidates) key(name string) candidates {
-	c = c.narrow(name)
-	if len(c.fields) == 0 {
-		return c
-	}
-	return c.narrow(".")
+	from := sort.Search(len(c.fields), func(i int) bool { return compareKey(c.fields[i].path[c.depth:], name) >= 0 })
+	rest := c.fields[from:]
+	n := sort.Search(len(rest), func(i int) bool { return compareKey(rest[i].path[c.depth:], name) > 0 })
+	return candidates{fields: rest[:n], first: c.first + int32(from), depth: c.depth + len(name) + 1}
 }
 
-func (c candidates) narrow(text string) candidates {
-	from := sort.Search(len(c.fields), func(i int) bool { return c.fields[i].path[c.depth:] >= text })
-	rest := c.fields[from:]
-	n := sort.Search(len(rest), func(i int) bool { return !strings.HasPrefix(rest[i].path[c.depth:], text) })
-	return candidates{fields: rest[:n], first: c.first + int32(from), depth: c.depth + len(text)}
+// compareKey returns 0 if a path starts with a key and a period, and otherwise on which side of such paths it sorts.
+func compareKey(path, key string) int {
+	for i := range min(len(path), len(key)) {
+		if path[i] != key[i] {
+			return int(path[i]) - int(key[i])
+		}
+	}
+	if len(path) <= len(key) {
+		return -1
+	}
+	return int(path[len(key)]) - '.'
 }
 
 // isField reports whether the current JSON path is itself a field, which is then the first candidate.

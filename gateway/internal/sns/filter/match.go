@@ -10,19 +10,16 @@ import (
 
 // Match reports whether the policy accepts a message. A policy on the body accepts only JSON
 // objects. A policy on attributes ignores Binary ones, and accepts no message without attributes.
-// A message that has too many values to examine is accepted, because a rejection would lose it.
+// A body that has too many values to examine is accepted, because a rejection would lose it.
 func (p *Policy) Match(body []byte, attributes []codec.Attribute) bool {
 	if p == nil {
 		return true
 	}
-	if p.scope == Body {
-		d := p.fields.Read(body)
-		return d == nil || d.Match(p)
+	if p.scope != Body {
+		return p.matchAttributes(attributes)
 	}
-
-	d := Document{fields: p.fields}
-	d.readAttributes(attributes)
-	return d.overflowed || d.Match(p)
+	d := p.fields.Read(body)
+	return d == nil || d.Match(p)
 }
 
 // Selects is Match for a search with a policy on the body. It rejects a body that has too many values to examine,
@@ -107,8 +104,7 @@ func (d *Document) matches(t *term) iter.Seq[int32] {
 			}
 			for j := range values {
 				v := &values[j]
-				ignored := v.unescaped && c.negated
-				if !ignored && c.match(v.scalar) && !yield(v.node) {
+				if c.match(v.scalar) && !yield(v.node) {
 					return
 				}
 			}

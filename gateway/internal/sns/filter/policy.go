@@ -46,7 +46,7 @@ func ParseScope(text string) (Scope, error) {
 type Policy struct {
 	scope    Scope
 	branches []branch
-	terms    []*term
+	terms    []*term // sorted by path
 	fields   *Fields
 }
 
@@ -58,6 +58,7 @@ type branch []*term
 
 // term is a leaf key of the policy with its array of conditions.
 type term struct {
+	index      int    // unique within the policy, and below its number of terms
 	path       string // each key is followed by a period
 	conditions []condition
 	absent     bool // has {"exists": false}
@@ -151,6 +152,7 @@ func (p *parser) policy(text string) (*Policy, error) {
 	if err != nil {
 		return nil, err
 	}
+	sortByPath(p.terms)
 	return &Policy{scope: p.scope, branches: branches, terms: p.terms, fields: newFields(p.terms)}, nil
 }
 
@@ -268,7 +270,7 @@ func (p *parser) term(list []any, path string, level int) ([]branch, cost, error
 	if len(list) == 0 {
 		return nil, cost{}, invalid("Empty arrays are not allowed")
 	}
-	t := &term{path: path}
+	t := &term{index: len(p.terms), path: path}
 	c := cost{keys: 1}
 	points := 0
 	wildcards := false

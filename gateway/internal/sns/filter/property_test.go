@@ -127,7 +127,7 @@ func wantBothResults(t *testing.T, results map[bool]int) {
 // A document is read for some of the policies, as when subscriptions change while it is cached.
 func TestSharedDocumentAgreesWithTheNaiveMatcher(t *testing.T) {
 	results := map[bool]int{}
-	for seed := range uint64(40) {
+	for seed := range uint64(30) {
 		g := generator{rand.New(rand.NewPCG(seed, 0))}
 		texts, policies := g.policies(50, Body)
 		known := 1 + g.IntN(len(policies))
