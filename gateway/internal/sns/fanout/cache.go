@@ -30,10 +30,11 @@ type chunk struct {
 	removed      bool // retention has removed all messages in the range
 	cheap        bool // each publication is quick to filter
 	continues    bool // this chunk and the previous chunk came from the same read
-	bytes        int64
-	reserved     int64 // bytes already charged to the cache before the chunk is added
 
-	// cache.mu guards the rest.
+	// cache.mu guards the rest, once the chunk is added.
+	bytes       int64
+	reserved    int64 // bytes already charged to the cache before the chunk is added
+	evicted     bool
 	shelf       *shelf
 	element     *list.Element
 	pinnedUntil time.Time
@@ -122,6 +123,25 @@ func (c *cache) remove(k *chunk) {
 	}
 	c.order.Remove(k.element)
 	c.bytes -= k.bytes
+	k.evicted = true
+}
+
+// grow charges more memory to a chunk, which need not have been added yet. It may evict other chunks, and returns false
+// if the chunk cannot have the memory.
+func (c *cache) grow(k *chunk, bytes int64) bool {
+	if !c.tryReserve(bytes, c.limit-bytes) {
+		return false
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if k.evicted || k.bytes+bytes > c.limit/4*3 {
+		c.bytes -= bytes
+		return false
+	}
+	k.bytes += bytes
+	k.reserved += bytes
+	return true
 }
 
 // add adds a chunk to a partition's cached chunks. It must not overlap any of them.

@@ -90,6 +90,7 @@ type Publication struct {
 	Offset int64
 
 	signature filter.Signature // set for cached messages
+	body      *sharedBody      // set for cached messages if the topic has filter policies on the body
 }
 
 // Status is the state of a subscription at the gateway that delivers it.
