@@ -226,7 +226,7 @@ func naiveOperator(operator string, operand, v any) bool {
 func naiveNumber(v any) *big.Float {
 	text, _ := v.(json.Number)
 	n, _ := text.Float64()
-	if math.Abs(n) < 1<<53 || math.Abs(n) > 1e38 {
+	if math.Abs(n) < 1<<53 || n < -1<<63 || n > 1<<64 {
 		return big.NewFloat(n)
 	}
 	if strings.ContainsAny(string(text), "eE") {

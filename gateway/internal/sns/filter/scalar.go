@@ -19,9 +19,9 @@ const (
 	scalarString
 )
 
-// From inexactFrom on, a float64 stands for several integers, so a scalar also keeps the digits. It does so up to
-// maxExact, because a Number attribute has at most 38 digits.
-const inexactFrom, maxExact = 1 << 53, 1e38
+// From inexactFrom on, a float64 stands for several integers, so a scalar also keeps the digits. It does so only for
+// 64-bit integers, because tools such as a YAML parser round the larger ones in a policy.
+const inexactFrom = 1 << 53
 
 // scalar is a JSON value other than an object or an array. Equal values are equal scalars.
 type scalar struct {
@@ -60,13 +60,13 @@ func (v scalar) address() (address netip.Addr) {
 	return address
 }
 
-// numberScalar parses a decimal number. An integer without an exponent is exact, so that 64-bit IDs stay distinct. Any
+// numberScalar parses a decimal number. A 64-bit integer without an exponent is exact, so that IDs stay distinct. Any
 // other number has the precision of a float64, so that it does not matter how many digits a publisher prints.
 func numberScalar(text string) (v scalar, ok bool) {
 	n, err := strconv.ParseFloat(text, 64)
 	v = scalar{kind: scalarNumber, number: n}
 
-	if size := math.Abs(n); size >= inexactFrom && size <= maxExact {
+	if math.Abs(n) >= inexactFrom && n >= math.MinInt64 && n <= math.MaxUint64 {
 		if strings.ContainsAny(text, "eExX") {
 			text = strconv.FormatFloat(n, 'f', -1, 64)
 		}
