@@ -14,6 +14,7 @@ const (
 	fanOutCPUTarget  = 3   // Publish and delivery, relative to SendMessage
 	deliveryTarget   = 2   // round trips that delivery adds
 	filteredMSTarget = 1   // CPU time of a publication that matches one filter
+	bodyFilterTarget = 3   // CPU time of routing by body, relative to routing by attribute
 	idleMiBTarget    = 20  // extra memory of the idle subscriptions
 )
 
@@ -72,6 +73,9 @@ type Filters struct {
 	ExtraLiveBytes int64          `json:"extra_live_bytes"` // heap and stacks after a garbage collection
 	ExtraStreams   int64          `json:"extra_streams"`
 	Loads          []FilteredLoad `json:"loads"`
+	// The server's CPU time per JSON message of 10 KB, with filters on the attributes and on the body.
+	ByAttributeMicros float64 `json:"by_attribute_cpu_us_per_call"`
+	ByBodyMicros      float64 `json:"by_body_cpu_us_per_call"`
 }
 
 // FilteredLoad is the server's CPU time per publication at one rate.
@@ -87,12 +91,16 @@ func (b *Bench) filters() string {
 		return ""
 	}
 	t := new(strings.Builder)
-	fmt.Fprintf(t, "\n%d subscriptions with attribute filters\tmeasured\ttarget\t\n", f.Subscriptions)
+	fmt.Fprintf(t, "\n%d subscriptions with filters\tmeasured\ttarget\t\n", f.Subscriptions)
 	fmt.Fprintf(t, "idle: extra resident memory, MiB\t%.1f\t%d\t\n", float64(f.ExtraBytes)/(1<<20), idleMiBTarget)
 	fmt.Fprintf(t, "idle: extra live heap and stacks, MiB\t%.1f\t%d\t\n", float64(f.ExtraLiveBytes)/(1<<20), idleMiBTarget)
 	fmt.Fprintf(t, "idle: extra streams\t%d\t0\t\n", f.ExtraStreams)
 	for _, l := range f.Loads {
 		fmt.Fprintf(t, "one matches, %d/s: server ms/publication\t%.2f\t%d\t\n", l.PerSecond, l.ServerMicros/1000, filteredMSTarget)
+	}
+	if f.ByAttributeMicros > 0 {
+		fmt.Fprintf(t, "10 KB, by attribute: server ms/publication\t%.2f\t\t\n", f.ByAttributeMicros/1000)
+		fmt.Fprintf(t, "10 KB, by body: relative to that\t%.2f\t%d\t\n", f.ByBodyMicros/f.ByAttributeMicros, bodyFilterTarget)
 	}
 	return align(t.String())
 }

@@ -50,10 +50,10 @@ func (c *Conn) CreateTopicWith(name string, attributes map[string]string) (Topic
 }
 
 // Subscribe subscribes a queue to a topic, without a filter and with the JSON envelope.
-func (c *Conn) Subscribe(t Topic, q Queue) error { return c.SubscribeFiltered(t, q, "") }
+func (c *Conn) Subscribe(t Topic, q Queue) error { return c.SubscribeFiltered(t, q, "", "") }
 
-// SubscribeFiltered is like Subscribe, with a filter policy on message attributes unless policy is empty.
-func (c *Conn) SubscribeFiltered(t Topic, q Queue, policy string) error {
+// SubscribeFiltered is like Subscribe, with a FilterPolicy and its FilterPolicyScope unless policy is empty.
+func (c *Conn) SubscribeFiltered(t Topic, q Queue, policy, scope string) error {
 	arn, err := c.attribute(q, "QueueArn")
 	if err != nil {
 		return err
@@ -62,6 +62,8 @@ func (c *Conn) SubscribeFiltered(t Topic, q Queue, policy string) error {
 	if policy != "" {
 		parameters.Set("Attributes.entry.1.key", "FilterPolicy")
 		parameters.Set("Attributes.entry.1.value", policy)
+		parameters.Set("Attributes.entry.2.key", "FilterPolicyScope")
+		parameters.Set("Attributes.entry.2.value", scope)
 	}
 	if _, err := c.callSNS("Subscribe", parameters); err != nil {
 		return fmt.Errorf("subscribing %s to %s: %w", arn, t.ARN, err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"strconv"
 	"time"
 
@@ -20,33 +21,69 @@ const (
 	// A server is idle once it uses at most idleCPU in a second. It gets idleSeconds to reach that.
 	idleCPU     = 100 * time.Millisecond
 	idleSeconds = 180
+	// The two scopes are compared with JSON messages of routedBytes, at routedRate per second.
+	routedBytes, routedRate = 10 << 10, 100
 )
 
 // filters measures a topic with many subscriptions, of which only the first matches the publications.
 func (c *Command) filters(ctx context.Context, _ *cli.Streams, b *report.Bench) error {
 	f := &report.Filters{Subscriptions: filteredSubscriptions}
-	return c.withFanOut(ctx, &report.FanOut{Action: "Publish"}, func(ctx context.Context, r *fanOutRun) error {
-		if err := r.addIdleSubscriptions(ctx, f); err != nil {
+	err := c.withFanOut(ctx, &report.FanOut{Action: "Publish"}, func(ctx context.Context, r *fanOutRun) (err error) {
+		matching := r.topic.WithAttribute("queue", "0")
+		r.send = func(conn *sqs.Conn, body []byte) error { return conn.Publish(matching, body) }
+		if err := r.addIdleSubscriptions(ctx, "MessageAttributes", f); err != nil {
 			return err
 		}
 		for _, rate := range []int{5, 100} {
-			count := max(1, int(c.Duration.Seconds()*float64(rate)))
-			before, _ := process.CPU(r.server.PID()) // 0 without /proc, which the table shows
-			if err := r.paced(ctx, count, rate); err != nil {
+			micros, err := r.pacedCPU(ctx, c.Duration, rate)
+			if err != nil {
 				return err
 			}
-			after, _ := process.CPU(r.server.PID())
-			f.Loads = append(f.Loads, report.FilteredLoad{PerSecond: rate, ServerMicros: float64((after - before).Microseconds()) / float64(count)})
+			f.Loads = append(f.Loads, report.FilteredLoad{PerSecond: rate, ServerMicros: micros})
 		}
 
-		b.Filters = f
-		return nil
+		r.publishOrders()
+		f.ByAttributeMicros, err = r.pacedCPU(ctx, c.Duration, routedRate)
+		return err
 	})
+	if err != nil {
+		return err
+	}
+
+	b.Filters = f
+	return c.withFanOut(ctx, &report.FanOut{Action: "Publish"}, func(ctx context.Context, r *fanOutRun) (err error) {
+		r.publishOrders()
+		if err := r.addIdleSubscriptions(ctx, "MessageBody", new(report.Filters)); err != nil {
+			return err
+		}
+		f.ByBodyMicros, err = r.pacedCPU(ctx, c.Duration, routedRate)
+		return err
+	})
+}
+
+// publishOrders makes the run publish a JSON message whose body and attribute both name the first queue.
+func (r *fanOutRun) publishOrders() {
+	order := []byte(`{"queue":"0","items":[{}`)
+	for i := 0; len(order) < routedBytes; i++ {
+		order = fmt.Appendf(order, `,{"sku":"sku-%d","quantity":%[1]d,"price":1.5}`, i)
+	}
+	escaped := []byte(url.QueryEscape(string(order) + "]}"))
+	matching := r.topic.WithAttribute("queue", "0")
+	r.send = func(conn *sqs.Conn, _ []byte) error { return conn.Publish(matching, escaped) }
+}
+
+// pacedCPU returns the server's CPU time per message, in microseconds, at a rate per second.
+func (r *fanOutRun) pacedCPU(ctx context.Context, duration time.Duration, rate int) (float64, error) {
+	count := max(1, int(duration.Seconds()*float64(rate)))
+	before, _ := process.CPU(r.server.PID()) // 0 without /proc, which the table shows
+	err := r.paced(ctx, count, rate)
+	after, _ := process.CPU(r.server.PID())
+	return float64((after - before).Microseconds()) / float64(count), err
 }
 
 // addIdleSubscriptions measures what the other subscriptions add to a server that already has all
 // queues and the first subscription.
-func (r *fanOutRun) addIdleSubscriptions(ctx context.Context, filters *report.Filters) error {
+func (r *fanOutRun) addIdleSubscriptions(ctx context.Context, scope string, filters *report.Filters) error {
 	queues := make([]sqs.Queue, filteredSubscriptions)
 	forAll := func(use func(conn *sqs.Conn, i int) error) error {
 		return r.clients.Each(ctx, setupConnections, func(_ context.Context, conn *sqs.Conn, i int) (err error) {
@@ -63,9 +100,7 @@ func (r *fanOutRun) addIdleSubscriptions(ctx context.Context, filters *report.Fi
 	if err != nil {
 		return err
 	}
-	matching := r.topic.WithAttribute("queue", "0")
 	r.queues = queues[:1]
-	r.send = func(conn *sqs.Conn, body []byte) error { return conn.Publish(matching, body) }
 
 	var memory, live, sessions [2]int64
 	for step := range memory {
@@ -73,7 +108,7 @@ func (r *fanOutRun) addIdleSubscriptions(ctx context.Context, filters *report.Fi
 			if min(i, 1) != step {
 				return nil
 			}
-			return conn.SubscribeFiltered(r.topic, queues[i], fmt.Sprintf(`{"queue":["%d"]}`, i))
+			return conn.SubscribeFiltered(r.topic, queues[i], fmt.Sprintf(`{"queue":["%d"]}`, i), scope)
 		})
 		if err != nil {
 			return err
