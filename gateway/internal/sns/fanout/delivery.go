@@ -179,7 +179,7 @@ func (d *delivery) decide(p *Publication, now time.Time) (decided step, err erro
 	confirmed := p.Offset < d.confirmed.offset
 
 	switch {
-	case !d.settings.Matches(&p.Publication):
+	case !d.settings.accepts(p):
 		decided.outcome, decided.reason = filtered, nil
 	case d.settings.expired(p, now):
 		decided.outcome, decided.reason = expired, errExpired

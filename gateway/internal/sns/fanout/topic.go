@@ -67,6 +67,8 @@ type Topic struct {
 	listed   atomic.Pointer[listing]
 	progress atomic.Pointer[chan struct{}] // closed when a cursor moves; nil unless somebody waits
 
+	bodyFields bodyFields
+
 	mu          sync.Mutex
 	dispatchers map[int64]*dispatcher
 	reached     map[int64]map[uint64]int64 // see dispatcher.reached; for the partitions without a dispatcher
