@@ -109,6 +109,9 @@ package consumer
 // An empty receive completes immediately. A caller that gives up marks its call abandoned, and the
 // messages leased for it become visible again.
 //
+// A receive with a ReceiveRequestAttemptId can span partitions. The queue's attemptTable links its parts, so that a retry
+// returns all of them or none (receive_attempt.go).
+//
 // Long polls wait in one list per queue, in arrival order. An owner that has messages takes them
 // from that list.
 //

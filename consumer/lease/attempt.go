@@ -2,6 +2,7 @@ package lease
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 )
 
@@ -191,6 +192,47 @@ func (m *Machine) repeat(in Input) bool {
 
 	m.respondWith(m.deliveries)
 	return true
+}
+
+// Attempts iterates over the receives that can be retried, oldest first. Each Delivery has only Offset and Receives.
+func (m *Machine) Attempts() iter.Seq2[Hash, []Delivery] {
+	return func(yield func(Hash, []Delivery) bool) {
+		s := &m.attempts
+		for id := s.all[0].next; id != 0; id = s.all[id].next {
+			var leases []Delivery
+			for _, offset := range s.all[id].offsets {
+				leases = append(leases, Delivery{Offset: offset, Receives: uint32(m.nodes.nodes[m.node(offset)].receives)})
+			}
+			if !yield(s.all[id].hash, leases) {
+				return
+			}
+		}
+	}
+}
+
+// AttemptSize returns how many messages a retry with an attempt ID would return at the time now. It changes nothing.
+func (m *Machine) AttemptSize(h Hash, now int64) int {
+	id := m.attempts.byHash[h]
+	a := &m.attempts.all[id]
+	isVisible := func(offset int64) bool { return m.nodes.nodes[m.node(offset)].at <= now }
+	if id == 0 || a.at+attemptWindow <= now || slices.ContainsFunc(a.offsets, isVisible) {
+		return 0
+	}
+	return len(a.offsets)
+}
+
+// EndAttempt prevents further retries with an attempt ID, and leaves the receive's messages in flight. It is for a receive
+// of which a message in another partition has changed. TakeOps returns its op.
+func (m *Machine) EndAttempt(h Hash) {
+	id := m.attempts.byHash[h]
+	if id == 0 {
+		return
+	}
+
+	// Recovery ends an attempt at any visibility change, even if the deadline stays the same.
+	offset := m.attempts.all[id].offsets[0]
+	m.emit(Op{Kind: OpVisible, Offset: offset, Deadline: m.nodes.nodes[m.node(offset)].at})
+	m.forget(id)
 }
 
 // setDeadline sets when an in-flight message becomes visible; 0 means now.
