@@ -41,6 +41,8 @@ func snsFault(err error, action string) wire.Fault {
 	kind := e.Kind
 	message := e.Message
 	switch {
+	case errors.Is(err, broker.ErrUndelivered):
+		e.Message = "Messages that were published earlier are still being delivered, so nothing was removed. Try again later."
 	case kind == api.QueueDoesNotExist:
 		return sender(sns.NotFound, "Topic does not exist")
 	case kind == api.AccessDenied:

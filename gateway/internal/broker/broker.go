@@ -55,6 +55,7 @@ type Broker struct {
 	published       recentWrites // by the catalog name of the SNS topic
 	throttled       ownerThrottling
 	subscribed      subscriptionIndex
+	drains          timedOutDrains
 	stamps          stamper
 	admissions      admissions
 	returned        prometheus.Counter

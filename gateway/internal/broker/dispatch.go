@@ -25,7 +25,7 @@ type operation struct {
 	messages     []codec.Message
 	requestBytes int               // size of the request buffer; see Broker.Send
 	target       uint64            // destination of opMove, or the subscription of opReport
-	published    []forward.Written // for opReport: the SNS messages whose delivery to wait for
+	published    []forward.Written // for opReport: the SNS messages whose delivery to wait for or to report on
 	maxMessages  int
 	peek         *forward.Peek
 	edit         *forward.Edit

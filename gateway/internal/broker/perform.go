@@ -158,7 +158,11 @@ func (b *Broker) runEdit(ctx context.Context, q *Queue, op operation) outcome {
 func (b *Broker) runReport(ctx context.Context, q *Queue, op operation) outcome {
 	published := offsets(op.published, b.published.of(q.Name))
 	if op.target == 0 {
-		return outcome{report: b.Topics.Report(ctx, q.Name, 0, published)}
+		report := b.Topics.Report(ctx, q.Name, 0, published)
+		if len(op.published) > 0 {
+			report.Progress = b.Topics.Progress(ctx, q.Name)
+		}
+		return outcome{report: report}
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportWait)
 	defer cancel()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -230,6 +231,40 @@ func (t *Topic) Await(ctx context.Context, id uint64, published map[int64]int64)
 		})
 	}
 	return wrote
+}
+
+// Positions returns the offset of the next message that each subscription has to process, by ID and partition. It omits the
+// positions that are not known, as in a partition that is not being delivered yet.
+func (t *Topic) Positions(ctx context.Context) map[uint64]map[int64]int64 {
+	positions, unconfirmed := t.positions()
+	if !unconfirmed {
+		return positions
+	}
+
+	// Messages were skipped by a filter policy that another gateway may have replaced.
+	if t.opts.Source.Confirm(ctx) != nil { // the catalog logs why it cannot be read
+		return nil
+	}
+	positions, _ = t.positions()
+	return positions
+}
+
+func (t *Topic) positions() (positions map[uint64]map[int64]int64, unconfirmed bool) {
+	t.mu.Lock()
+	finished := make(map[int64]int64, len(t.finished))
+	for partition := range t.finished {
+		finished[partition] = math.MaxInt64
+	}
+	t.mu.Unlock()
+
+	positions = make(map[uint64]map[int64]int64)
+	for _, e := range t.list().entries {
+		positions[e.ID] = maps.Clone(finished)
+	}
+	for _, d := range t.all() {
+		unconfirmed = d.addPositions(positions) || unconfirmed
+	}
+	return positions, unconfirmed
 }
 
 // Statuses returns the status of each subscription by ID. It asks the server for a partition's end

@@ -74,7 +74,7 @@ func (c *queues) find(ctx context.Context, name string) (*fanout.Target, error) 
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	q, err := c.catalog.SNS().Target(ctx, name)
-	if errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrInvalidName) || errors.Is(err, catalog.ErrRejected) {
+	if isNoQueue(err) {
 		c.noteAbsent(name)
 		return nil, nil
 	}
@@ -94,6 +94,11 @@ func (c *queues) find(ctx context.Context, name string) (*fanout.Target, error) 
 			DelaySeconds: int(api.QueueInt(q.Attributes, api.AttrDelaySeconds)),
 		},
 	}, nil
+}
+
+// isNoQueue reports whether an error of catalog.SNS.Target means that the queue does not exist.
+func isNoQueue(err error) bool {
+	return errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrInvalidName) || errors.Is(err, catalog.ErrRejected)
 }
 
 // wasAbsent reports whether a queue was found missing within the last absentFor.

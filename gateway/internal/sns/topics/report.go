@@ -19,6 +19,8 @@ type Report struct {
 	LagError string                    `json:"lag_error,omitempty"`
 	// Wrote holds the last offsets that one subscription has written to its queue, by partition.
 	Wrote map[int64]int64 `json:"wrote,omitempty"`
+	// Progress accompanies Statuses if the request names published messages. Release 0.18 sends none.
+	Progress *Progress `json:"progress,omitempty"`
 }
 
 // Report reports on a topic that this gateway owns. If subscription is 0, it returns the status of all
