@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/sns"
 	"sqsgate/internal/sns/entry"
 )
 
@@ -31,7 +32,7 @@ func (s Subscription) entryName() string { return entry.Subscription(s.Topic, s.
 // Subscribe subscribes a queue, given by its canonical name, to a topic. If it is subscribed already,
 // Subscribe returns that subscription with created set to false.
 func (s *Service) Subscribe(ctx context.Context, topic, queue string, attributes map[string]string) (sub Subscription, created bool, err error) {
-	unlock, err := s.lockTargets(ctx, topic)
+	ctx, unlock, err := s.lockTargets(ctx, topic)
 	if err != nil {
 		return Subscription{}, false, err
 	}
@@ -51,15 +52,17 @@ func (s *Service) Subscribe(ctx context.Context, topic, queue string, attributes
 			return Subscription{}, false, err
 		}
 	}
+
 	q, created, err := s.entries.Create(ctx, catalog.CreateRequest{Name: name, Attributes: attributes}, "")
-	if err == nil && created {
-		// Check again after subscribing. If two concurrent calls conflict, at least the later call now sees both
-		// subscriptions.
-		if err := s.checkSharedTopics(topic, queue, attributes); err != nil {
-			return Subscription{}, false, cmp.Or(s.entries.DeleteIncarnation(ctx, q), err)
-		}
+	if err != nil || !created {
+		return subscriptionOf(q), created, err
 	}
-	return subscriptionOf(q), created, err
+
+	undo := func() error { return s.entries.DeleteIncarnation(ctx, q) }
+	if err := s.recheckTargets(ctx, &q, undo); err != nil {
+		return Subscription{}, false, err
+	}
+	return subscriptionOf(q), true, nil
 }
 
 // Subscription returns a subscription. It asks the server only if the ID is unknown.
@@ -134,11 +137,13 @@ func (s *Service) UpdateSubscription(ctx context.Context, topic, id string, chan
 	if err != nil {
 		return Subscription{}, err
 	}
-	unlock, err := s.lockTargets(ctx, topic)
+	ctx, unlock, err := s.lockTargets(ctx, topic)
 	if err != nil {
 		return Subscription{}, err
 	}
 	defer unlock()
+
+	var undo func() error // set if the subscription gets a dead-letter queue
 	q, err := s.opts.Catalog.Update(ctx, sub.entryName(), func(q catalog.Queue) (map[string]string, error) {
 		now := subscriptionOf(q)
 		if now.ID != id {
@@ -148,13 +153,17 @@ func (s *Service) UpdateSubscription(ctx context.Context, topic, id string, chan
 		if err != nil || s.deadLetterQueue(set) == "" {
 			return set, err
 		}
+		undo = func() error { return s.restoreRedrivePolicy(ctx, &q, set[sns.AttrRedrivePolicy]) }
 		return set, cmp.Or(s.checkTargets(ctx, topic, now.Queue, set), s.checkSharedTopics(topic, now.Queue, set))
 	})
+	if err == nil && undo != nil {
+		err = s.recheckTargets(ctx, &q, undo)
+	}
 	return subscriptionOf(q), err
 }
 
-// Unsubscribe deletes the subscription with this ID, and never a later one of the same queue. Its undelivered messages
-// are lost.
+// Unsubscribe deletes the subscription with this ID, and never a later one of the same queue. It does not wait for
+// undelivered messages, as broker.Broker.Unsubscribe does.
 func (s *Service) Unsubscribe(ctx context.Context, topic, id string) error {
 	q, err := s.subscriptionEntry(ctx, topic, id)
 	if err != nil {

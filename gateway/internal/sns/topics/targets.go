@@ -1,15 +1,18 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
+	"sqsgate/internal/retry"
 	"sqsgate/internal/sns/entry"
 )
 
@@ -17,27 +20,46 @@ import (
 // topic. Subscriptions of such topics could therefore form a loop that passes a message around forever.
 // Other SNS topics get no messages from queues, so they cannot be part of a loop.
 
-// lockTargets keeps this gateway from concurrently adding subscriptions that form a loop together.
-func (s *Service) lockTargets(ctx context.Context, topic string) (unlock func(), err error) {
+// recheckGrace is how long a change that could form a loop may continue after its request has ended.
+const recheckGrace = 2 * time.Second
+
+// lockTargets keeps this gateway from concurrently adding subscriptions that form a loop together. Between gateways,
+// recheckTargets does that. Make the change with the returned context, which outlasts ctx by recheckGrace. The change is
+// then rechecked even if the request has timed out, or its client has disconnected.
+func (s *Service) lockTargets(ctx context.Context, topic string) (_ context.Context, unlock func(), err error) {
 	t, err := s.Topic(ctx, topic)
 	if err != nil || t.Attributes[sns.AttrYdbTopic] == "" {
-		return func() {}, err
+		return ctx, func() {}, err
 	}
 	if err := s.targets.Acquire(ctx, 1); err != nil {
-		return nil, fmt.Errorf("%w: %w", catalog.ErrUnavailable, err)
+		return nil, nil, fmt.Errorf("%w: %w", catalog.ErrUnavailable, err)
 	}
-	return func() { s.targets.Release(1) }, nil
+
+	longer, release := context.WithCancel(context.WithoutCancel(ctx))
+	unregister := context.AfterFunc(ctx, func() {
+		retry.Wait(longer, recheckGrace, nil)
+		release()
+	})
+	return longer, func() {
+		unregister()
+		release()
+		s.targets.Release(1)
+	}, nil
 }
 
-// checkTargets rejects a subscription whose queue or dead-letter queue would feed messages back into the SNS topic.
-// Neither queue has to exist. The caller must have called lockTargets.
+// checkTargets is like checkLoop, and also rejects an impossible name of the dead-letter queue.
 func (s *Service) checkTargets(ctx context.Context, topic, queue string, attributes map[string]string) error {
-	deadLetters := s.deadLetterQueue(attributes)
-	if deadLetters != "" {
+	if deadLetters := s.deadLetterQueue(attributes); deadLetters != "" {
 		if _, err := s.opts.Catalog.Get(ctx, deadLetters); errors.Is(err, catalog.ErrInvalidName) {
 			return fmt.Errorf("%w: RedrivePolicy: no queue can have the name %s", catalog.ErrRejected, deadLetters)
 		}
 	}
+	return s.checkLoop(ctx, topic, queue, attributes)
+}
+
+// checkLoop rejects a subscription whose queue or dead-letter queue would feed messages back into the SNS topic.
+// Neither queue has to exist. The caller must have called lockTargets.
+func (s *Service) checkLoop(ctx context.Context, topic, queue string, attributes map[string]string) error {
 	t, err := s.Topic(ctx, topic)
 	source := t.Attributes[sns.AttrYdbTopic]
 	if err != nil || source == "" {
@@ -46,12 +68,51 @@ func (s *Service) checkTargets(ctx context.Context, topic, queue string, attribu
 	if err := s.entries.CatchUp(ctx); err != nil {
 		return err
 	}
-	for _, name := range []string{queue, deadLetters} {
+	for _, name := range []string{queue, s.deadLetterQueue(attributes)} {
 		if name != "" && s.feeds(name, source) {
 			return LoopError(name)
 		}
 	}
 	return nil
+}
+
+// recheckTargets checks the queues of a subscription that has just been stored, and calls undo if they are rejected. If
+// concurrent calls conflict, at least the later one sees both changes.
+func (s *Service) recheckTargets(ctx context.Context, stored *catalog.Queue, undo func() error) error {
+	sub := subscriptionOf(*stored)
+	err := cmp.Or(s.checkLoop(ctx, sub.Topic, sub.Queue, sub.Attributes), s.checkSharedTopics(sub.Topic, sub.Queue, sub.Attributes))
+	if err != nil {
+		return cmp.Or(undo(), err)
+	}
+	return nil
+}
+
+// restoreRedrivePolicy replaces a subscription's rejected RedrivePolicy with the one that it had before. Another call may
+// have relied on the absence of that policy meanwhile. If so, the subscription is left without one.
+func (s *Service) restoreRedrivePolicy(ctx context.Context, before *catalog.Queue, rejected string) error {
+	previous := before.Attributes[sns.AttrRedrivePolicy]
+	if previous == rejected {
+		return nil
+	}
+	q, err := s.replaceRedrivePolicy(ctx, before, rejected, previous)
+	if err != nil || previous == "" {
+		return err
+	}
+
+	return s.recheckTargets(ctx, &q, func() error {
+		_, err := s.replaceRedrivePolicy(ctx, before, previous, "")
+		return err
+	})
+}
+
+// replaceRedrivePolicy changes a subscription's RedrivePolicy, unless another call has changed it first.
+func (s *Service) replaceRedrivePolicy(ctx context.Context, sub *catalog.Queue, from, to string) (catalog.Queue, error) {
+	return s.opts.Catalog.Update(ctx, sub.Name, func(q catalog.Queue) (map[string]string, error) {
+		if q.Incarnation != sub.Incarnation || q.Attributes[sns.AttrRedrivePolicy] != from {
+			return nil, nil
+		}
+		return map[string]string{sns.AttrRedrivePolicy: to}, nil
+	})
 }
 
 // LoopError returns the error for subscribing a queue whose messages would be published to the same SNS topic again.
