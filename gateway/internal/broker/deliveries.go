@@ -22,8 +22,7 @@ const (
 	// for at most awaitedTopics SNS topics concurrently.
 	publicationsTimeout = time.Second
 	awaitedTopics       = 8
-	// reportWait limits how long one opReport request waits for SNS deliveries. It must not exceed the timeout inside
-	// topics.Service.Report.
+	// reportWait limits how long one opReport request waits for SNS deliveries.
 	reportWait = 200 * time.Millisecond
 )
 

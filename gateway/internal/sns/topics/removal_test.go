@@ -138,6 +138,28 @@ func TestRemovalFirstDeliversThroughAnyGateway(t *testing.T) {
 	}
 }
 
+// A lag does not include the messages that the owner has not read.
+func TestRemovalWaitsForAnOldOwnerToRead(t *testing.T) {
+	t.Parallel()
+	forEachRemoval(t, func(t *testing.T, remove removal) {
+		f := teststack.NewFleet(t, teststack.FleetOptions{Latency: latency, Log: new(testcheck.Log)}, "a", "b")
+		hideProgress(f)
+		arn := subscribeNew(f.All[0].Stack, "t")
+		_, other := f.SubscriptionOwner("t", "t")
+		testcheck.Elapse(time.Second)
+		defer f.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if p.Direction != topicd.FromClient && p.Method == "StreamRead" && p.Path == teststack.StateRoot+"/sns/t" {
+				return topicd.Fault{Delay: time.Second}
+			}
+			return topicd.Fault{}
+		})()
+
+		publishEach(other.Stack, "t", "1")
+		other.WantSNS(remove(other.Stack, arn), "200")
+		wantArrived(other.Stack, "t", "1")
+	})
+}
+
 func TestRemovalFirstDeliversFromATopicThatIsNotLoaded(t *testing.T) {
 	t.Parallel()
 	forEachRemoval(t, func(t *testing.T, remove removal) {
@@ -236,6 +258,11 @@ func TestRemovalIsQuickIfNothingCanBeDelivered(t *testing.T) {
 				t.Cleanup(slowDown(s, name, 5*time.Second))
 				publishEach(s, name, "1")
 				deleteQueue(name)
+				return arn
+			},
+			"dropped": func(name string) string {
+				arn := subscribeNew(s, name)
+				s.DropYDBTopic(teststack.StateRoot + "/sns/" + name)
 				return arn
 			},
 			"failing": func(name string) string {

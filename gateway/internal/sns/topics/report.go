@@ -2,14 +2,10 @@ package topics
 
 import (
 	"context"
-	"time"
 
 	"sqsgate/gateway/internal/sns/fanout"
 	"sqsgate/internal/sns/entry"
 )
-
-// deliveryWait limits how long a short poll waits for pending SNS messages to reach its queue.
-const deliveryWait = 200 * time.Millisecond
 
 // Report is the state of a topic's subscriptions, as reported by the gateway that owns the topic. It is
 // part of the peer protocol.
@@ -24,16 +20,14 @@ type Report struct {
 }
 
 // Report reports on a topic that this gateway owns. If subscription is 0, it returns the status of all
-// subscriptions. Otherwise it waits briefly until that subscription has processed the SNS messages up
-// to the given offsets, by partition.
+// subscriptions. Otherwise it waits until that subscription has processed the SNS messages up
+// to the given offsets, by partition, or until ctx ends.
 func (s *Service) Report(ctx context.Context, name string, subscription uint64, published map[int64]int64) *Report {
 	q, _, ok := s.entries.Look(name)
 	if !ok {
 		return new(Report)
 	}
 	if subscription != 0 {
-		ctx, cancel := context.WithTimeout(ctx, deliveryWait)
-		defer cancel()
 		return &Report{Wrote: s.fanOut(&q).Await(ctx, subscription, published)}
 	}
 	statuses, err := s.fanOut(&q).Statuses(ctx)
