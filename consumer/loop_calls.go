@@ -20,6 +20,7 @@ func (pl *partitionLoop) input(now int64, in lease.Input) (response *lease.Effec
 	}
 
 	effects := pl.machine.Step(now, in)
+	pl.noteAwaitedMoves()
 	for i := range effects {
 		switch effects[i].Kind {
 		case lease.Answer:
@@ -74,6 +75,9 @@ func (pl *partitionLoop) call(now int64, c *call) {
 	}
 
 	if kind := c.inputs[0].Kind; (kind == lease.Receive || kind == lease.Repeat) && len(c.leased) == 0 {
+		if pl.machine.AwaitsMoves() {
+			pl.publish() // A short poll that has started a dead letter decides by the status whether to wait for it.
+		}
 		pl.finish(c, nil) // nothing to make durable
 		return
 	}

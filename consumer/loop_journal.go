@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsgate/consumer/journal"
+	"sqsgate/consumer/lease"
 )
 
 // flush appends the pending changes to the journal, unless they must wait for earlier appends. If everything is durable
@@ -32,6 +33,10 @@ func (pl *partitionLoop) flush(now int64) error {
 
 	// Note in the batch what will be durable once this append is acknowledged.
 	pl.ops = pl.machine.TakeOps(pl.ops[:0])
+	level := pl.opts.Level()
+	if level < lease.OpHide.Level() {
+		pl.ops = slices.DeleteFunc(pl.ops, lease.Op.Dispensable)
+	}
 	pl.commits.sealed = pl.finished()
 	pl.pending.sent = time.Now()
 	pl.pending.measurement = pl.skew.begin()
@@ -41,7 +46,7 @@ func (pl *partitionLoop) flush(now int64) error {
 		pl.pending.keySources = pl.shared.sources()
 	}
 
-	if err := pl.journal.AppendAt(pl.opts.Level(), now, pl.ops, snapshot); err != nil {
+	if err := pl.journal.AppendAt(level, now, pl.ops, snapshot); err != nil {
 		return err
 	}
 	pl.metrics.appends.Inc()

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"log/slog"
+	"time"
 
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/format"
@@ -18,6 +19,8 @@ func (pl *partitionLoop) moveStarted(e *lease.Effect) {
 		receives:   e.Receives,
 		first:      e.FirstReceived,
 		size:       e.Size,
+		behind:     e.Behind,
+		check:      pl.checkDeadLetterQueue(e),
 	})
 	pl.switchToLanes()
 }
@@ -33,12 +36,12 @@ func (pl *partitionLoop) switchToLanes() {
 
 // oversized counts and logs a message that fits in no response.
 func (pl *partitionLoop) oversized(e *lease.Effect) {
-	outcome, reason := "skipped", "it is a dead letter already, or too large to be moved"
+	outcome, reason := "held", "it is a dead letter already, or too large to be moved"
 	switch {
 	case e.Sequence > 0:
 		outcome, reason = "dead_letter", "configured"
 	case pl.opts.SkipOversized:
-		reason = "configured"
+		outcome, reason = "skipped", "configured"
 	case pl.rules.config().MaxReceives == 0:
 		reason = "there is no dead-letter queue"
 	}
@@ -67,6 +70,18 @@ func (pl *partitionLoop) moved(now int64, upto uint64, rejected []move) {
 			}
 		}
 	}
+	pl.owner.draft.awaitsMovesSince = time.Time{} // The moves make progress, so the next input restarts the wait.
 	pl.input(now, lease.Input{Kind: lease.Moved, Sequence: upto})
 	pl.pending.moved = max(pl.pending.moved, upto)
+}
+
+// noteAwaitedMoves updates the status with whether FIFO groups wait for their messages to reach another queue.
+func (pl *partitionLoop) noteAwaitedMoves() {
+	s := &pl.owner.draft
+	switch {
+	case !pl.machine.AwaitsMoves():
+		s.awaitsMovesSince = time.Time{}
+	case s.awaitsMovesSince.IsZero():
+		s.awaitsMovesSince = time.Now()
+	}
 }

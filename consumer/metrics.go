@@ -94,7 +94,7 @@ func newMetrics(r prometheus.Registerer, unserved func() float64, aside *asideBu
 			Name: "sqsgate_consumer_queues_moved_total", Help: "Queues unloaded from memory because another gateway became their owner. It should grow only at restarts.",
 		}),
 		oversized: auto.NewCounterVec(prometheus.CounterOpts{
-			Name: "sqsgate_consumer_oversized_messages_total", Help: "Messages that exceed the response size limit, by outcome: dead_letter, skipped. Alert above 0.",
+			Name: "sqsgate_consumer_oversized_messages_total", Help: "Messages that exceed the response size limit, by outcome: dead_letter, held, skipped. Alert above 0.",
 		}, []string{"outcome"}),
 	}
 }

@@ -50,9 +50,11 @@ type mover struct {
 	bodies    *bodies.Share // the partition's share of the body cache
 
 	sink   sink
-	linger time.Duration // how long an idle mover keeps the sink's sessions open
+	linger time.Duration // how long an idle mover keeps the sink's sessions open; see also fifoLinger
 	// begun is the highest sequence number whose write may have been attempted, possibly before a restart.
 	begun uint64
+	// lastCheck is the latest check of the dead-letter queue. Only the event loop uses this field.
+	lastCheck *targetCheck
 
 	mu       sync.Mutex
 	queue    []move
@@ -188,12 +190,16 @@ func (m *mover) dropBodies(finished, rejected []move) (written int) {
 	return written
 }
 
-// awaitMoves waits at most m.linger for further moves, and reports whether there may be some.
+// awaitMoves waits for further moves for as long as idle sessions stay open, and reports whether there may be some.
 func (m *mover) awaitMoves(ctx context.Context) bool {
-	if m.linger == 0 {
+	linger := m.linger
+	if m.spec.FIFO {
+		linger = max(linger, fifoLinger)
+	}
+	if linger == 0 {
 		return false
 	}
-	timer := time.NewTimer(m.linger)
+	timer := time.NewTimer(linger)
 	defer timer.Stop()
 	select {
 	case <-m.added:

@@ -48,7 +48,7 @@ type Options struct {
 	// all queues; default 128 MiB.
 	MaxReceivedBytes int64
 	// SkipOversized deletes messages that exceed MaxAnswerBytes on their own. Otherwise they
-	// move to the dead-letter queue, if there is one.
+	// move to the dead-letter queue if there is one, and are held in their queue if not.
 	SkipOversized bool
 	// MaxDelayed bounds the deferred messages in memory, over all queues, at 24 bytes and more each; default 5,000,000. A
 	// message is deferred if it is delayed, waits in a FIFO group, belongs to a noisy tenant of a fair queue or waits for

@@ -3,6 +3,7 @@ package consumer_test
 import (
 	"bytes"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -59,9 +60,13 @@ func limited(skip bool) func(*consumer.Options) {
 	}
 }
 
-// oversized returns the consumer's counts of oversized messages. The next consumer starts at zero.
-func (s *stack) oversized() (skipped, moved int) {
+// outcomes counts oversized messages by the label of their metric.
+type outcomes = map[string]int
+
+// wantOversized checks the consumer's counts of oversized messages. The next consumer starts at zero.
+func (s *stack) wantOversized(want outcomes) {
 	s.t.Helper()
+	got := make(outcomes)
 	reg, ok := s.options.Registerer.(*prometheus.Registry)
 	if !ok {
 		s.t.Fatal("no registry")
@@ -74,15 +79,12 @@ func (s *stack) oversized() (skipped, moved int) {
 			continue
 		}
 		for _, m := range family.GetMetric() {
-			switch m.GetLabel()[0].GetValue() {
-			case "skipped":
-				skipped = int(m.GetCounter().GetValue())
-			case "dead_letter":
-				moved = int(m.GetCounter().GetValue())
-			}
+			got[m.GetLabel()[0].GetValue()] = int(m.GetCounter().GetValue())
 		}
 	}
-	return skipped, moved
+	if !maps.Equal(got, want) {
+		s.t.Errorf("the oversized messages are %v, want %v", got, want)
+	}
 }
 
 // read returns all messages of a partition.
@@ -102,8 +104,8 @@ func (s *stack) read(path string, partition int64) []ydb.Message {
 	return all
 }
 
-// A response ends before the message that would make it too large. A message that is too large for any
-// response neither blocks later ones nor reappears.
+// A response ends before the message that would make it too large. With SkipOversized, a message that is
+// too large for any response neither blocks later ones nor reappears.
 func TestResponsesAreBounded(t *testing.T) {
 	testsize.Long(t)
 	for _, fifo := range []bool{false, true} {
@@ -121,9 +123,7 @@ func TestResponsesAreBounded(t *testing.T) {
 			if want := []string{"ab", "c", "#e", "", "", ""}; !slices.Equal(got, want) {
 				t.Errorf("fifo %v: answers %q, want %q", fifo, got, want)
 			}
-			if skipped, moved := s.oversized(); skipped != 2 || moved != 0 {
-				t.Errorf("%d skipped and %d moved, want 2 and none", skipped, moved)
-			}
+			s.wantOversized(outcomes{"skipped": 2})
 			testcheck.Elapse(2 * time.Second)
 			if at := s.committed(topic, shared, 0); at != 7 {
 				t.Errorf("committed to %d, want all 7", at)
@@ -154,7 +154,7 @@ func TestResponsesAreBoundedAcrossPartitions(t *testing.T) {
 }
 
 // With a redrive policy, an oversized message is moved exactly once despite failures. The dead-letter
-// queue skips it, even if its own policy leads back to the source.
+// queue holds it, even if its own policy leads back to the source.
 func TestOversizedDeadLetters(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		const dead = "/local/dead"
@@ -179,9 +179,7 @@ func TestOversizedDeadLetters(t *testing.T) {
 			t.Errorf("received %q, want ab", got)
 		}
 		testcheck.Elapse(time.Second)
-		if skipped, moved := s.oversized(); skipped != 0 || moved != 1 {
-			t.Errorf("%d skipped and %d moved of the queue, want one moved", skipped, moved)
-		}
+		s.wantOversized(outcomes{"dead_letter": 1})
 		s.restart() // the write is stored but was not acknowledged
 		release()
 		s.c.Queue(source)
@@ -190,10 +188,8 @@ func TestOversizedDeadLetters(t *testing.T) {
 		testcheck.Elapse(time.Minute)
 		s.wantCounts(s.c.Queue(back), 1, 0, 0)
 		s.wantNone(s.c.Queue(back), time.Minute)
-		s.wantCounts(s.c.Queue(back), 0, 0, 0)
-		if skipped, moved := s.oversized(); skipped != 1 || moved != 0 {
-			t.Errorf("%d skipped and %d moved of the dead letters, want one skipped", skipped, moved)
-		}
+		s.wantCounts(s.c.Queue(back), 0, 1, 0)
+		s.wantOversized(outcomes{"held": 1})
 		got := s.read(dead, 0)
 		if len(got) != 1 || len(got[0].Data) != 60*kib {
 			t.Errorf("%d messages in the dead-letter topic, want the one", len(got))

@@ -53,7 +53,7 @@ func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveReq
 		owners = served
 
 		got, err := q.receiveNow(ctx, owners, r)
-		mayRetry := pending && !q.waits.isClosed() && !r.clientLeft()
+		mayRetry := (pending || q.unblocksGroups(owners)) && !q.waits.isClosed() && !r.clientLeft()
 		if err != nil || len(got) > 0 || !mayRetry {
 			return got, err
 		}
@@ -73,6 +73,15 @@ func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveReq
 			return got, err
 		}
 	}
+}
+
+// unblocksGroups reports whether an empty receive from a FIFO queue is worth another try because of moves. The receive may have
+// dead-lettered the first messages of a group. The group then waits for that write, or is already ready again.
+func (q *Queue) unblocksGroups(owners []*owner) bool {
+	return q.spec.FIFO && slices.ContainsFunc(owners, func(o *owner) bool {
+		s := o.status()
+		return s.expectsMoves() || (s.hasReady && !s.awaitsBodies)
+	})
 }
 
 // confirmEmpty checks a short poll that has found nothing and could not wait, because the queue is being handed off or the
@@ -175,8 +184,8 @@ func (q *Queue) watchBriefly(ctx context.Context) bool {
 type writtenEnds map[*owner]int64
 
 // pendingBelow reports two reasons for a short poll to keep waiting. The first is that a partition is still reading the
-// messages that existed when the poll began. The second is that a partition is reopening, or waits for message bodies or
-// for its parent. Faults and backlogs that polls have given up on are ignored. Each partition's end offset is saved in
+// messages that existed when the poll began. The second is that a partition is reopening, or waits for message bodies, for
+// its moves or for its parent. Faults and backlogs that polls have given up on are ignored. Each partition's end offset is saved in
 // the map on first use.
 //
 // Each status is read only once, because a partition that changes from one reason to the other could otherwise show neither.
@@ -190,7 +199,7 @@ func pendingBelow(owners []*owner, ends writtenEnds, round deliveryRound) (loadi
 			continue
 		}
 
-		expected = expected || s.awaitsBodies || s.reopensWithMessages()
+		expected = expected || s.awaitsBodies || s.reopensWithMessages() || s.expectsMoves()
 		if s.vain.backlog != round || !s.backlogHeldUp() {
 			loading = loading || (s.wantsMore && s.cursor < ends[o])
 			expected = expected || s.expectsAncestors()

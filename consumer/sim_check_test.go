@@ -409,15 +409,20 @@ func (c *check) heldAcrossSplit(before, m *simMessage) bool {
 // inFront reports whether m was certainly still ahead of a later message of its group when that message
 // was delivered as d.
 func (c *check) inFront(m *simMessage, d *simDelivery) bool {
-	if m.mayBeDeleted(d.call.to) || c.mayBePurged(m, d.call.to) || c.mayBeExpired(m, d.call.to) || m.mayHaveMoved(c.h) {
+	if m.mayBeDeleted(d.call.to) || c.mayBePurged(m, d.call.to) || c.mayBeExpired(m, d.call.to) {
+		return false
+	}
+
+	// A message that is delivered again afterwards had not left for another queue.
+	returned := slices.ContainsFunc(m.deliveries, func(o *simDelivery) bool { return d.call.over(o.call.from) })
+	if m.mayHaveMoved(c.h) && !returned {
 		return false
 	}
 	at := slices.IndexFunc(d.call.got, func(o *simDelivery) bool { return o.message == m })
 	return at < 0 || at > slices.Index(d.call.got, d)
 }
 
-// mayHaveMoved reports whether the message may have left its group for a dead-letter queue. It returns
-// to the group only if that queue is deleted.
+// mayHaveMoved reports whether the message may have left its group for a dead-letter queue.
 func (m *simMessage) mayHaveMoved(h *history) bool {
 	maxReceives := m.queue.spec.Settings.MaxReceiveCount
 	return h.mayBeMovedOut(m) || maxReceives > 0 && (len(m.dead) > 0 || m.mayHaveCount(h, maxReceives))

@@ -35,6 +35,8 @@ const (
 	// parked: visible, but waiting because its message group used more than its fair share (a noisy tenant), or its body
 	// must be reread; standard queues only.
 	parked
+	// oversized: too large for any response, so the message is invisible without a timer (oversize.go).
+	oversized
 	statuses
 )
 

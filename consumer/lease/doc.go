@@ -25,12 +25,12 @@ package lease
 // # Rules
 //
 // A message is deliverable when it is visible (not leased, delayed or moving) and, on a FIFO
-// queue, no earlier message of its group is invisible. A message that is moving to the dead-letter
-// queue has left its group. On a FIFO queue, all messages without a group form one group. The
+// queue, no earlier message of its group is invisible. A group also waits while any of its messages is
+// moving, because the target may reject that message. On a FIFO queue, all messages without a group form one group. The
 // scripts in testdata show the rules one by one.
 //
 // A response ends before the message that would make it exceed Config.MaxBytes. A message that
-// exceeds the limit on its own is removed from the queue (size.go).
+// exceeds the limit on its own is dead-lettered or held (oversize.go).
 //
 // A FIFO receive with an attempt ID can be retried (attempt.go). A FIFO group can be blocked until a parent partition has no
 // more messages of that group (hold.go). A standard queue is fair among its message groups, called tenants (tenant.go). An

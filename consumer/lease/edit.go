@@ -125,7 +125,7 @@ func (o *redriveOrder) overtakes(m *Machine, ref uint32) bool {
 	earlier := m.groups.all[g].messages.first()
 	for i := 0; i < runScanLimit && earlier != ref; i++ { // Only the first messages of a group can be in flight.
 		r := m.window.at(earlier)
-		if r.status() == leased || r.status() == held {
+		if s := r.status(); s == leased || s == held || s == oversized {
 			return true
 		}
 		earlier = r.next
@@ -156,7 +156,7 @@ func (m *Machine) redrive(p Pick, s status, ref uint32) uint64 {
 	return m.startMove(ref, destination{target: p.Target})
 }
 
-// reveal makes an in-flight, delayed or rejected message visible.
+// reveal makes an in-flight, delayed, rejected or oversized message visible.
 func (m *Machine) reveal(p Pick, s status, ref uint32) {
 	if s == leased {
 		m.visibility(p.Offset, p.Receives, 0)
@@ -188,7 +188,7 @@ func (m *Machine) applyHide(op Op) {
 	if x.status == moving {
 		m.moves.end(x.at)
 	}
-	x.status = held
+	x.status = hiddenStatus(op.Deadline)
 	x.at = op.Deadline
 	x.flags |= nodeForced
 }

@@ -36,8 +36,8 @@ const (
 	// Drained reports that a partition that has split (see Ended) has no message of Group left. The caller may act on it
 	// once all changes so far are durable.
 	Drained
-	// Oversize reports that the message at Offset has Size bytes and fits in no response. The
-	// message was deleted or, if Sequence is set, is moving to the dead-letter queue.
+	// Oversize reports that the message at Offset has Size bytes and fits in no response. If Sequence is set, the
+	// message is moving to the dead-letter queue. Otherwise it is held or, without Config.MoveOversize, was deleted.
 	Oversize
 )
 
@@ -50,9 +50,12 @@ type Effect struct {
 	Sequence   uint64
 	Target     uint64 // of a Move: 0 = the current dead-letter queue
 	DeadLetter bool   // of a Move: the redrive policy has caused the move
-	Moves      int    // of an Answer: how many moves began, or how many Picks were changed
-	Group      Hash
-	Receives   uint32 // of a Move: the receive count
+	// Behind of a Move means that the move began before a restart, and that an earlier message of its FIFO group may have been
+	// rejected since. Unless the target already has the message, the caller must report it as Unmovable.
+	Behind   bool
+	Moves    int // of an Answer: how many moves began, or how many Picks were changed
+	Group    Hash
+	Receives uint32 // of a Move: the receive count
 	// FirstReceived of a Move is the time of the first receive, in ms since the epoch; 0 = never.
 	FirstReceived int64
 	// Size is in bytes. For an Oversize or Move, it is the message's size, or 0 for a small message (see Small). For the

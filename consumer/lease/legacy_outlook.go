@@ -38,7 +38,7 @@ func (m *Machine) Outlook(offset int64) Outlook {
 	}
 	r := m.window.at(ref)
 	switch r.status() {
-	case moving:
+	case moving, oversized:
 		return Unlikely
 	case leased, held:
 		// A message that was just received still needs its body, because the response waits for the journal.

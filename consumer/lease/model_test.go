@@ -17,6 +17,7 @@ type model struct {
 	cursor     int64
 	purged     int64
 	sequence   uint64 // of the latest move
+	settled    uint64 // the moves up to this one began before the current step
 	announced  uint64 // moves up to this one were announced by this machine
 	holdAll    bool
 	held       map[lease.Hash]bool
@@ -51,6 +52,7 @@ type message struct {
 	target      uint64 // of the move
 	letter      bool   // moving because of the redrive policy
 	over        bool   // began to move because of its size
+	tooLarge    bool   // held because of its size
 	receives    uint32
 	first, last int64
 	by          *try // the receive that leased it, if that had an attempt ID
@@ -73,49 +75,25 @@ func (q *model) exhausted(m *message) bool {
 	return q.cfg.MaxReceives > 0 && m.receives >= q.cfg.MaxReceives && !m.forced
 }
 
-// size returns the bytes that the message counts for in a response.
-func (q *model) size(m *message) int64 { return max(m.Size, q.cfg.MaxBytes/64) }
-
-// large reports whether the message counts with its own size rather than the minimum.
-func (q *model) large(m *message) bool { return q.cfg.MaxBytes > 0 && m.Size > q.cfg.MaxBytes/64 }
-
-func (q *model) oversized(m *message) bool {
-	return q.cfg.MaxBytes > 0 && q.size(m) > q.cfg.MaxBytes
-}
-
-// leaves reports whether the message is moved or deleted instead of being delivered.
-func (q *model) leaves(m *message) bool { return q.exhausted(m) || q.oversized(m) }
-
-// oversize checks and follows one Oversize effect.
-func (q *model) oversize(e lease.Effect) error {
-	m := q.find(e.Offset)
-	if m == nil || !q.oversized(m) || !q.deliverable(m) || q.exhausted(m) || e.Size != m.Size {
-		return fmt.Errorf("oversize %+v of %+v", e, m)
-	}
-	moves := q.cfg.MoveOversize && q.cfg.MaxReceives > 0 && !m.Immovable
-	if moves != (e.Sequence > 0) {
-		return fmt.Errorf("oversize %+v of %+v, want a move: %v", e, m, moves)
-	}
-	m.over, m.gone = moves, !moves
-	return nil
-}
-
-// room returns the bytes that are left in a response.
-func (q *model) room(in lease.Input, handed []*message) int64 {
-	room := q.cfg.MaxBytes
-	if in.Room > 0 {
-		room = min(room, in.Room)
-	}
-	for _, m := range handed {
-		room -= q.size(m)
-	}
-	return room
-}
-
-// deliverable reports whether m is visible and, on a FIFO queue, no earlier message of its group is
-// invisible. A moving message has left its group.
+// deliverable reports whether it is m's turn and, on a FIFO queue, no message of its group is moving.
 func (q *model) deliverable(m *message) bool {
-	if !q.visible(m) || q.expired(m) {
+	return q.inTurn(m) && !q.awaitsMoves(m)
+}
+
+func (q *model) awaitsMoves(m *message) bool {
+	return q.cfg.FIFO && slices.ContainsFunc(q.msgs, func(e *message) bool { return e.Group == m.Group && e.move != 0 })
+}
+
+// inTurn reports whether m is visible and, on a FIFO queue, each earlier message of its group is visible or moving.
+func (q *model) inTurn(m *message) bool { return q.visible(m) && q.unblocked(m) }
+
+// movable reports whether a move task may take m.
+func (q *model) movable(m *message) bool {
+	return (q.visible(m) || m.tooLarge && !m.gone) && q.unblocked(m)
+}
+
+func (q *model) unblocked(m *message) bool {
+	if q.expired(m) {
 		return false
 	}
 	if !q.cfg.FIFO {
@@ -134,6 +112,7 @@ func (q *model) deliverable(m *message) bool {
 
 // advance applies the deadlines that are due at now.
 func (q *model) advance(now int64) {
+	q.settled = q.sequence
 	for _, m := range q.msgs {
 		if !q.maybeNoisy && q.flies(m) && m.Group != (lease.Hash{}) {
 			q.effort[m.Group] += max(0, now-q.now)
@@ -156,6 +135,7 @@ func (q *model) advance(now int64) {
 			m.gone = q.expired(m)
 		}
 	}
+	q.releaseOversized()
 }
 
 func (q *model) hide(m *message, until int64) {
@@ -343,10 +323,13 @@ func (q *model) move(e lease.Effect) error {
 		q.announced = e.Sequence
 		return nil
 	}
-	if m == nil || !q.deliverable(m) || e.DeadLetter && (!q.exhausted(m) && !m.over || e.Target != q.cfg.DeadLetters) || e.Sequence != q.sequence+1 {
+	if m == nil || !q.movable(m) || e.DeadLetter && (!q.exhausted(m) && !m.over || e.Target != q.cfg.DeadLetters) || e.Sequence != q.sequence+1 {
 		return fmt.Errorf("move %+v of %+v", e, m)
 	}
 	m.move, m.target, m.letter, m.leased, m.hidden = e.Sequence, e.Target, e.DeadLetter, false, false
+	if m.tooLarge {
+		m.tooLarge, m.until = false, 0
+	}
 	q.sequence, q.announced = e.Sequence, e.Sequence
 	return nil
 }
@@ -359,7 +342,7 @@ func (q *model) moveOut(in lease.Input, before uint64, response lease.Effect) er
 		return fmt.Errorf("%d moves began up to %d, the answer is %+v", began, q.sequence, response)
 	}
 	for _, m := range q.msgs {
-		if began < in.Max && (in.Upto == 0 || m.Offset < in.Upto) && q.deliverable(m) {
+		if began < in.Max && (in.Upto == 0 || m.Offset < in.Upto) && q.inTurn(m) {
 			return fmt.Errorf("%d of %d moves began, but message %d could be moved", began, in.Max, m.Offset)
 		}
 	}
@@ -469,10 +452,14 @@ func behind(m *message, handed []*message) bool {
 
 // mayFollow reports whether m may come next in a response that delivered others.
 func (q *model) mayFollow(m *message, handed []*message) error {
-	if !q.deliverable(m) || q.leaves(m) {
+	if !q.inTurn(m) || q.leaves(m) {
 		return fmt.Errorf("not deliverable: %+v", m)
 	}
 	for _, e := range q.msgs {
+		// A move may have begun behind m in the same step.
+		if q.cfg.FIFO && e.Group == m.Group && e.move != 0 && (e.Offset < m.Offset || e.move <= q.settled) {
+			return fmt.Errorf("message %d of the group is moving", e.Offset)
+		}
 		if slices.Contains(handed, e) || !q.deliverable(e) || q.leaves(e) {
 			continue
 		}
@@ -578,7 +565,7 @@ func (q *model) counts() (c lease.Counts, stale int) {
 			c.Moving++
 		case m.hidden && m.delayed:
 			c.Delayed++
-		case m.hidden:
+		case m.hidden, m.tooLarge:
 			c.InFlight++
 		default:
 			c.Visible++

@@ -182,6 +182,7 @@ func (m *Machine) applyMove(op Op) {
 func (m *Machine) Recovered(now int64) {
 	m.now = max(m.now, now)
 	m.loaded = true
+	m.noteResumed()
 }
 
 // Replayed ends the recovery at now.

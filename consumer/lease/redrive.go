@@ -36,6 +36,10 @@ type moves struct {
 	head      int    // index of the first unfinished move
 	announced int    // the moves before this index have had their Move effect, or have ended
 	next      uint64 // sequence of the next move; the first is 1
+	// resumed is the last sequence number from before the restart. rejected has the offsets of the FIFO messages that a target
+	// may have rejected by then. It is empty if no move was unfinished.
+	resumed  uint64
+	rejected []int64
 }
 
 func newMoves() moves { return moves{next: 1} }
@@ -98,9 +102,13 @@ func (s *moves) offsets(from, to int64) []int64 {
 // moveOut starts moving visible messages to the queue in.Target. in.Max and maxMovesPerStep limit their number.
 func (m *Machine) moveOut(in Input) {
 	var count int
-	if in.Upto > 0 {
+	switch {
+	case in.Upto > 0:
 		count = m.moveBelow(in)
-	} else {
+	case m.cfg.FIFO:
+		in.Upto = m.cursor
+		count = m.moveBelow(in)
+	default:
 		count = m.moveNext(in)
 	}
 
@@ -111,11 +119,11 @@ func (m *Machine) moveOut(in Input) {
 	m.effects = append(m.effects, response)
 }
 
-// moveNext starts moving messages to another queue, in the order in which they would be received, and returns their number.
+// moveNext starts moving messages of a standard queue, in the order in which they would be received, and returns their number.
 func (m *Machine) moveNext(in Input) (count int) {
 	chunk := m.window.order.first() // where the search for messages without a cached body resumes
 	for count < in.Max && m.budget > 0 {
-		ref := m.nextDeliverable()
+		ref := m.nextStandard(fairness.Any)
 		if ref == 0 {
 			// A move can start without a cached body. Taking such messages in offset order lets the caller read each part
 			// of the log only once.
@@ -137,16 +145,8 @@ func (m *Machine) moveNext(in Input) (count int) {
 	return count
 }
 
-// nextDeliverable returns the message that a receive would deliver next, or 0.
-func (m *Machine) nextDeliverable() uint32 {
-	if m.cfg.FIFO {
-		return m.groups.all[m.groups.firstReady()].messages.first()
-	}
-	return m.nextStandard(fairness.Any)
-}
-
-// startMove starts moving a visible message to another queue, and returns the move's sequence number. The message no longer
-// blocks its FIFO group.
+// startMove starts moving a message that is not in flight, and returns the move's sequence number. Its FIFO group
+// delivers nothing until the move has ended.
 func (m *Machine) startMove(ref uint32, to destination) uint64 {
 	r := m.window.at(ref)
 	m.withdraw(ref)
@@ -193,11 +193,54 @@ func (m *Machine) announce() {
 			Sequence:      v.sequence,
 			Target:        v.target,
 			DeadLetter:    v.deadLetter || v.target == 0,
+			Behind:        m.behindRejected(v),
 			Receives:      uint32(x.receives),
 			FirstReceived: first,
 			Size:          m.sizes.large[v.offset].bytes,
 		})
 	}
+}
+
+// noteResumed records what behindRejected needs to know of the recovered state.
+func (m *Machine) noteResumed() {
+	s := &m.moves
+	if _, unfinished := s.first(); !unfinished || !m.cfg.FIFO {
+		return
+	}
+
+	s.resumed = s.next - 1
+	for _, offset := range sortedKeys(m.ahead.states) {
+		if m.nodes.nodes[m.ahead.states[offset]].flags&nodeForced != 0 {
+			s.rejected = append(s.rejected, offset)
+		}
+	}
+}
+
+// behindRejected reports whether a move from before the restart could overtake a rejected message of its FIFO group. The
+// previous owner may have stopped after it journaled the rejection, but before it cancelled the group's later moves. The
+// group of an unloaded message is unknown, so that message counts as a member of every group.
+func (m *Machine) behindRejected(v move) bool {
+	if v.sequence > m.moves.resumed {
+		return false
+	}
+
+	return slices.ContainsFunc(m.moves.rejected, func(offset int64) bool {
+		if offset >= v.offset || m.gone(offset) {
+			return false
+		}
+
+		n := m.ahead.states[offset]
+		s := m.nodes.nodes[n].status
+		if ref := m.window.find(offset); ref != 0 {
+			r := m.window.at(ref)
+			if v.ref != 0 && r.group != m.window.at(v.ref).group {
+				return false
+			}
+			n, s = r.node, r.status()
+		}
+		writtenFirst := s == moving && uint64(m.nodes.nodes[n].at) < v.sequence
+		return !writtenFirst
+	})
 }
 
 // LastMove returns the sequence number of the last transfer of a message to another queue, or 0 if there was none.

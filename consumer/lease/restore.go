@@ -144,7 +144,7 @@ func (m *Machine) restoreStates(d *decoder, base int64) {
 			}
 			switch s.class {
 			case classHeld:
-				x.status = held
+				x.status = hiddenStatus(s.at)
 			case classMove:
 				x.status = moving
 				m.moves.queue = append(m.moves.queue, move{sequence: uint64(s.at), offset: offset})

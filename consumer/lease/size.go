@@ -13,6 +13,8 @@ type sizes struct {
 	given int64           // size limit of the current response
 	room  int64           // bytes left in the current response
 	full  bool            // a message did not fit into the current response
+	// reconfigured means that the Config has changed since releaseOversized last ran.
+	reconfigured bool
 }
 
 type large struct {
@@ -48,8 +50,8 @@ func (s *sizes) begin(room, maxBytes int64) {
 	s.full = false
 }
 
-// fits reports whether the next message fits in the response, and reserves its space. A message
-// that fits in no response leaves the queue.
+// fits reports whether the next message fits in the response, and reserves its space. For a message
+// that fits in no response, see setOversizedAside.
 func (m *Machine) fits(ref uint32) bool {
 	maxBytes := m.cfg.MaxBytes
 	if maxBytes <= 0 {
@@ -64,7 +66,7 @@ func (m *Machine) fits(ref uint32) bool {
 	}
 	switch {
 	case size > maxBytes:
-		m.discard(ref, offset, known)
+		m.setOversizedAside(ref, offset, known)
 		return false
 	case size > s.room:
 		s.full = true
@@ -72,20 +74,4 @@ func (m *Machine) fits(ref uint32) bool {
 	}
 	s.room -= size
 	return true
-}
-
-// discard removes a message that is too large for any response, unless the step has reached maxMovesPerStep.
-func (m *Machine) discard(ref uint32, offset int64, known large) {
-	if m.budget == 0 {
-		return
-	}
-	e := Effect{Kind: Oversize, Offset: offset, Size: known.bytes}
-	if m.cfg.MoveOversize && m.cfg.MaxReceives > 0 && !known.immovable {
-		e.Sequence = m.startMove(ref, m.deadLetters())
-	} else {
-		m.budget--
-		m.emit(Op{Kind: OpDelete, Offset: offset, Count: 1})
-		m.remove(ref)
-	}
-	m.effects = append(m.effects, e)
 }

@@ -314,7 +314,7 @@ func (m *Machine) states() []state {
 		switch {
 		case s == moving:
 			next.class = classMove
-		case s == held, x.receives == 0: // a message that was never received has no lease to store
+		case s == held, s == oversized, x.receives == 0: // a message that was never received has no lease to store
 			next.class = classHeld
 		}
 		if n := len(states); n > 0 && states[n-1].continues(next) {

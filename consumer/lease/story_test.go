@@ -167,6 +167,13 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 		in = lease.Input{Kind: lease.Purge, Upto: s.pos(t, d, 0)}
 	case "release-message":
 		in = lease.Input{Kind: lease.ReleasePicks, Picks: []lease.Pick{{Offset: s.pos(t, d, 0)}}}
+	case "discard":
+		in = lease.Input{Kind: lease.Discard, Picks: []lease.Pick{{Offset: s.pos(t, d, 0)}}}
+	case "redrive":
+		in = lease.Input{Kind: lease.Redrive}
+		for i := range d.CmdArgs {
+			in.Picks = append(in.Picks, lease.Pick{Offset: s.pos(t, d, i), Target: 1})
+		}
 	case "sweep":
 		in = lease.Input{Kind: lease.Sweep}
 	case "tick":
@@ -220,7 +227,11 @@ func (s *story) step(in lease.Input) {
 	for _, e := range s.m.Step(s.now, in) {
 		switch e.Kind {
 		case lease.Move:
-			fmt.Fprintf(&s.out, "move %d sequence %d%s\n", e.Offset, e.Sequence, target(e.Target))
+			fmt.Fprintf(&s.out, "move %d sequence %d%s", e.Offset, e.Sequence, target(e.Target))
+			if e.Behind {
+				s.out.WriteString(" behind")
+			}
+			s.out.WriteByte('\n')
 		case lease.Oversize:
 			fmt.Fprintf(&s.out, "oversize %d of %d bytes", e.Offset, e.Size)
 			if e.Sequence > 0 {
@@ -258,7 +269,9 @@ func (s *story) end() string {
 		case lease.OpLease:
 			fmt.Fprintf(&s.out, "op lease %d+%d %d..%d\n", op.Offset, op.Count, op.Time, op.Deadline)
 		case lease.OpCursor, lease.OpCursorEnd, lease.OpCursorTime: // the scripts have no checkpoints
-		case lease.OpDeleteAhead, lease.OpMoveAhead, lease.OpHide: // see edit_test.go
+		case lease.OpDeleteAhead, lease.OpMoveAhead: // see edit_test.go
+		case lease.OpHide:
+			fmt.Fprintf(&s.out, "op hide %d until %d\n", op.Offset, op.Deadline)
 		case lease.OpDelete:
 			fmt.Fprintf(&s.out, "op delete %d+%d\n", op.Offset, op.Count)
 		case lease.OpVisible:

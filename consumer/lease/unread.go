@@ -229,10 +229,10 @@ func (m *Machine) deliversOlder(x *tenant, offset int64) bool {
 	return false
 }
 
-// oldestUnread returns the first message that would be deliverable if its body were cached, or 0. The search starts at the
-// given chunk.
+// oldestUnread returns the first message of a standard queue that would be deliverable if its body were cached, or 0. The
+// search starts at the given chunk.
 func (m *Machine) oldestUnread(id uint32) (oldest uint32) {
-	if m.tenants.unread == 0 && m.groups.unread.first() == 0 {
+	if m.tenants.unread == 0 {
 		return 0
 	}
 	for ; id != 0 && oldest == 0; id = m.window.chunks[id].next {
