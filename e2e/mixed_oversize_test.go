@@ -25,9 +25,9 @@ import (
 	"sqsgate/internal/testcheck"
 )
 
-// TestOversize checks that a Topic API message too large for any response blocks nothing, even across a kill.
-// With a redrive policy it is written once to the dead-letter queue's topic, where Topic API readers find it.
-// SQS clients cannot receive it there either.
+// TestOversize checks that a Topic API message too large for any response is never lost, even across a kill.
+// With a redrive policy it is written once to the dead-letter queue, which holds it. Without one, its own queue holds it, and
+// its FIFO group waits.
 func TestOversize(t *testing.T) {
 	const size = 7 << 20 // with base64 more than the limit
 	oversized := make([]byte, size)
@@ -54,10 +54,17 @@ func TestOversize(t *testing.T) {
 		d.Kill()
 		d.Start()
 
-		for _, q := range queues {
+		for i, q := range queues {
+			want, left := []string{"before", "behind", "last"}, [3]string{"0", "0", "0"}
+			if withoutPolicy := i%2 == 1; withoutPolicy && q.isFIFO() {
+				want, left = want[:1], [3]string{"2", "1", "0"}
+			} else if withoutPolicy {
+				left = [3]string{"0", "1", "0"}
+			}
+
 			got := []string{storedText(t, held[q])}
 			q.Delete(held[q])
-			for len(got) < 3 {
+			for len(got) < len(want) {
 				m := q.ReceiveOne()
 				got = append(got, storedText(t, m))
 				q.Delete(m)
@@ -65,18 +72,18 @@ func TestOversize(t *testing.T) {
 			if !q.isFIFO() {
 				slices.Sort(got)
 			}
-			if !slices.Equal(got, []string{"before", "behind", "last"}) {
+			if !slices.Equal(got, want) {
 				t.Errorf("%s: received %q", queueName(q), got)
 			}
 			q.WantNone(1)
-			testcheck.Eventually(t, 20*time.Second, "the queue is empty", func() bool { return q.Counts() == [3]string{"0", "0", "0"} })
+			testcheck.Eventually(t, 20*time.Second, fmt.Sprint("the counts are ", left), func() bool { return q.Counts() == left })
 		}
 		for _, q := range dead {
 			q.WantNone(1)
 			wantOnly(t, d.YDB(t), queueName(q), oversized)
 		}
 		metrics := d.metrics(t)
-		for _, outcome := range []string{"dead_letter", "skipped"} {
+		for _, outcome := range []string{"dead_letter", "held"} {
 			if !strings.Contains(metrics, `sqsgate_consumer_oversized_messages_total{outcome="`+outcome+`"}`) {
 				t.Errorf("nothing is counted as %s", outcome)
 			}

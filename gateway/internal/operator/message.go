@@ -29,13 +29,16 @@ type Message struct {
 	State string `json:"state"`
 	// Moving reports whether it is in flight because it is being moved to another queue.
 	Moving bool `json:"moving"`
+	// TooLarge reports whether it is held in flight because it exceeds `receive.max_response_bytes`. It can be deleted or
+	// redriven. See docs/edge-cases.md#receives.
+	TooLarge bool `json:"too_large,omitempty"`
 	// Sent is the `SentTimestamp`, as in ReceiveMessage. For a dead letter, this field and those on receives include its time
 	// in the source queue.
 	Sent int64 `json:"sent_ms"`
 	// FirstReceived is when it was first received, in milliseconds since 1970. It is 0 if it was never received, or if it is
 	// deleted.
 	FirstReceived int64 `json:"first_received_ms"`
-	// VisibleAt is the end of its visibility timeout or delay, in milliseconds since 1970. It is 0 if it is visible or moving.
+	// VisibleAt is the end of its visibility timeout or delay, in milliseconds since 1970. It is 0 if it is visible, moving or too large.
 	VisibleAt int64 `json:"visible_at_ms"`
 	// Arrived is when it was sent or moved to this queue, in milliseconds since 1970.
 	Arrived int64 `json:"arrived_ms"`

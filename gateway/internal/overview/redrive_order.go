@@ -71,7 +71,7 @@ func (o *Overview) firstInFlight(ctx context.Context, q *broker.Queue, entries [
 			return nil, err
 		}
 		for i := range page.Entries {
-			if m := &page.Entries[i].Message; groups[m.Group] && !m.Moving {
+			if m := &page.Entries[i].Message; groups[m.Group] && !m.Moving && !m.TooLarge {
 				first[m.Group] = m.Position()
 				delete(groups, m.Group)
 			}
@@ -109,7 +109,7 @@ func (e *editor) skipRefused(ctx context.Context, entries []broker.PageEntry) er
 			switch {
 			case m.Moving:
 				continue
-			case m.State == admin.MessageInFlight:
+			case m.State == admin.MessageInFlight && !m.TooLarge:
 				e.result.InFlight++
 				if e.rejection != nil && m.ReceiveCount == receives[m.Position()] { // The target's rejection made the message invisible, not a receive.
 					e.result.Rejected++

@@ -211,6 +211,9 @@ func printMessage(out *bytes.Buffer, m *admin.Message) {
 	if m.Moving {
 		state += ", moving to another queue"
 	}
+	if m.TooLarge {
+		state += ", held because it exceeds receive.max_response_bytes"
+	}
 	printLine(out, "Message %s (partition %d, offset %d)", m.ID, m.Partition, m.Offset)
 	field("State", state)
 	field("Visible at", formatMillis(m.VisibleAt))
