@@ -2,28 +2,21 @@ package codec
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 )
 
 // When a message is copied to another queue, its metadata can exceed what the Topic API accepts: the copy gains
 // metadata items, and YDB does not limit the headers of a record written through its Kafka API.
 
-// fit shrinks the metadata of a copied message to MaxMetadataBytes, unless the items that SQS needs are too large by
-// themselves. If it has to drop any of the writer's custom items, it frees the given number of spare bytes as well, for
-// an item that the caller adds later.
-func fit(r Record, spare int) Record {
+// fit shrinks the metadata of a copied message to MaxMetadataBytes, if it can do so without dropping any item of the message
+// itself. Otherwise the metadata stays too large, so the target rejects the copy and the original stays in its queue.
+func fit(r Record, _ int) Record {
 	if metadataSize(r.Metadata) <= MaxMetadataBytes {
 		return r
 	}
 	r = withEnvelope(r)
 
-	items := trimProvenance(r.Metadata)
-	if metadataSize(items) > MaxMetadataBytes {
-		items = trimProvenance(omitLargest(r.Metadata, MaxMetadataBytes-spare))
-	}
-
-	if metadataSize(items) <= MaxMetadataBytes {
+	if items := trimProvenance(r.Metadata); metadataSize(items) <= MaxMetadataBytes {
 		r.Metadata = items
 	}
 	return r
@@ -62,36 +55,6 @@ func trimProvenance(items []Item) []Item {
 		}
 	}
 	return items
-}
-
-// omitLargest drops items that SQS does not use, largest first, until the total size is within limit.
-// The other items keep their order.
-func omitLargest(items []Item, limit int) []Item {
-	var optional []int
-	for i := range items {
-		if !items[i].hasMeaning() {
-			optional = append(optional, i)
-		}
-	}
-	slices.SortStableFunc(optional, func(a, b int) int { return cmp.Compare(items[b].size(), items[a].size()) })
-
-	omitted := make([]bool, len(items))
-	excess := metadataSize(items) - limit
-	for _, i := range optional {
-		if excess <= 0 {
-			break
-		}
-		omitted[i] = true
-		excess -= items[i].size()
-	}
-
-	var kept []Item
-	for i, item := range items {
-		if !omitted[i] {
-			kept = append(kept, item)
-		}
-	}
-	return kept
 }
 
 // Omitted returns the keys of the writer's items that [Moved] or [Redriven] has left out of a copy, because they did not fit

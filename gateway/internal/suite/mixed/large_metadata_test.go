@@ -34,25 +34,28 @@ func addKafkaHeader(s *teststack.Stack, topic string) {
 	})
 }
 
-func TestRecordsWithLargeHeadersAreCopied(t *testing.T) {
+// No copy can have the header, so none is made. The log or the task says why, and the group keeps its order.
+func TestRecordsWithLargeHeadersAreNotCopied(t *testing.T) {
 	const source, target = "q.fifo", "target.fifo"
-	for name, makeCopies := range map[string]func(s *teststack.Stack, q string){
-		"dead letters": func(s *teststack.Stack, q string) {
+	for name, tryCopies := range map[string]func(s *teststack.Stack, q string, log *testcheck.Log) (reason string){
+		"dead letters": func(s *teststack.Stack, q string, log *testcheck.Log) string {
 			s.Call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": teststack.RedriveTo(target)})
-			for range 3 {
-				receiveAll(s, q)
-				testcheck.Sleep(time.Minute)
-			}
+			s.FailAll(q)
+			testcheck.Sleep(time.Minute)
+			wantInOrder(s, q, "created", "paid")
+			return strings.Join(log.Lines("level=WARN", "cannot move message"), "\n")
 		},
-		"a move task": func(s *teststack.Stack, _ string) {
+		"a move task": func(s *teststack.Stack, q string, _ *testcheck.Log) string {
 			s.CreateQueue("other.fifo", teststack.Sharded("other.fifo", 1, "RedrivePolicy", teststack.RedrivePolicy(source, 1)))
 			s.StartMove(source, target, 0)
-			s.WantMove(source, "COMPLETED 2/2", teststack.SleepSecond)
+			testcheck.Sleep(time.Minute)
+			wantInOrder(s, q, "created", "paid")
+			return s.Catalog.Tasks(source)[0].Reason
 		},
-		"a replay": func(s *teststack.Stack, q string) {
+		"a replay": func(s *teststack.Stack, q string, _ *testcheck.Log) string {
 			s.Drain(q)
 			s.AdminCall(http.MethodPost, source+"/replays?all=true&to="+target, new(admin.Replay))
-			s.AwaitReplay(source)
+			return s.AwaitReplay(source).Trouble
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -63,11 +66,10 @@ func TestRecordsWithLargeHeadersAreCopied(t *testing.T) {
 				addKafkaHeader(s, "/local/"+source)
 				s.WriteRecords("/local/"+source, 0, "kafka", teststack.TextRecord("created", "__key", "order"), teststack.TextRecord("paid", "__key", "order"))
 
-				makeCopies(s, q)
-				wantInOrder(s, copies, "created", "paid")
-				if lines := log.Lines("level=WARN", "omitted=stacktrace"); len(lines) != 1 {
-					t.Errorf("the warnings are %q, want one", lines)
+				if reason := tryCopies(s, q, log); !strings.Contains(reason, "metadata size is limited to 4096") {
+					t.Errorf("the reason is %q, want the limit on metadata", reason)
 				}
+				s.WantVisible(copies, 0)
 			})
 		})
 	}
