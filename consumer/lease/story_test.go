@@ -82,6 +82,8 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 		return fmt.Sprintf("count=%d before=%d\n", count, before)
 	case "awaits-bodies":
 		return fmt.Sprintln(s.m.AwaitsBodies())
+	case "awaits-moves":
+		return fmt.Sprintln(s.m.AwaitsMoves())
 	case "lease":
 		receives, deadline := s.m.Lease(s.pos(t, d, 0))
 		return fmt.Sprintf("receives=%d until=%d\n", receives, deadline)
