@@ -1,16 +1,13 @@
 package codec
 
-import (
-	"bytes"
-	"slices"
-)
+import "slices"
 
 // When a message is copied to another queue, its metadata can exceed what the Topic API accepts: the copy gains
 // metadata items, and YDB does not limit the headers of a record written through its Kafka API.
 
 // fit shrinks the metadata of a copied message to MaxMetadataBytes, if it can do so without dropping any item of the message
 // itself. Otherwise the metadata stays too large, so the target rejects the copy and the original stays in its queue.
-func fit(r Record, _ int) Record {
+func fit(r Record) Record {
 	if metadataSize(r.Metadata) <= MaxMetadataBytes {
 		return r
 	}
@@ -55,34 +52,6 @@ func trimProvenance(items []Item) []Item {
 		}
 	}
 	return items
-}
-
-// Omitted returns the keys of the writer's items that [Moved] or [Redriven] has left out of a copy, because they did not fit
-// into MaxMetadataBytes. None of these items has a meaning in SQS.
-func Omitted(original, copied Record) (keys []string) {
-	for _, item := range original.Metadata {
-		if !slices.ContainsFunc(copied.Metadata, item.equal) && !item.hasMeaning() {
-			keys = append(keys, item.Key)
-		}
-	}
-	return keys
-}
-
-// hasMeaning reports whether the item affects an SQS message or its delivery.
-func (item Item) hasMeaning() bool {
-	switch item.Key {
-	case keyAttributes, keyTraceHeader, keySenderID:
-		return new(Message).parseItem(&item) // ReceiveMessage ignores an invalid item too.
-	case keyGroup, keyDelay, keyDeduplication, keyPrivateDeduplication, keyAppliedDeduplication, keyChecked, keyStamp,
-		keyMessageID, keySentMillis, keyDeadLetterSource, keyReceiveCount, keyFirstReceivedMillis,
-		keyOriginSubscription, keyOriginQueue, keyOriginReason, keyRecipient:
-		return true
-	}
-	return false
-}
-
-func (item Item) equal(other Item) bool {
-	return item.Key == other.Key && bytes.Equal(item.Value, other.Value)
 }
 
 func (item Item) size() int { return len(item.Key) + len(item.Value) }

@@ -24,7 +24,7 @@ func Undelivered(r Record, o Origin) Record {
 		Item{Key: keyOriginSubscription, Value: []byte(o.Subscription)},
 		Item{Key: keyOriginQueue, Value: []byte(o.Queue)},
 		Item{Key: keyOriginReason, Value: []byte(reason)})
-	return fit(r, 0)
+	return fit(r)
 }
 
 // OriginOf returns the origin that Undelivered gave a record, or the zero value.

@@ -8,9 +8,6 @@ import (
 	"strings"
 )
 
-// recipientBytes is the room left for a Recipient when the metadata of a copied message has to be trimmed anyway.
-const recipientBytes = 512
-
 // Recipient names the queue that a copied message is meant for, when several queues share a topic. A
 // redrive or a replay stores it when it writes a message back to its original queue, because the
 // topic's other consumers have already received the original.

@@ -4,13 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
-	"strings"
 
-	"sqsgate/codec"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/repeats"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
@@ -19,7 +15,6 @@ import (
 type queueSink struct {
 	*mover
 	writers sequences
-	omitted repeats.Line // limits repeated warnings about the same omitted metadata keys
 }
 
 func (m *queueSink) began(e *lease.Effect) {
@@ -113,14 +108,14 @@ func (m *queueSink) plan(ctx context.Context, batch []move, records map[int64]yd
 
 		original := m.rules.record(&stored)
 		to, record, err := m.rules.destination(m.partition, v, &stored, original, settings)
-		if m.spec.FIFO && !v.deadLetter {
+		if m.spec.FIFO {
 			p.ordered[v.sequence] = route{group: m.groupOf(&stored), topic: to.Topic}
 		}
 		if err == nil {
 			known := false
 			err, known = checked[to]
 			if !known {
-				err = m.client.checkTarget(ctx, to)
+				err = m.checkTarget(ctx, &v, to)
 				checked[to] = err
 			}
 		}
@@ -140,20 +135,6 @@ func (m *queueSink) plan(ctx context.Context, batch []move, records map[int64]yd
 			n.Group = "" // A partition.Sequence must choose the partition that an earlier attempt has chosen.
 		}
 		p.messages[to.Topic] = append(p.messages[to.Topic], n)
-		m.warnOfOmittedItems(stored.Offset, codec.Omitted(original, record))
 	}
 	return p, nil
-}
-
-// warnOfOmittedItems logs the keys of the metadata items for which the copy of a message has no room.
-func (m *queueSink) warnOfOmittedItems(offset int64, keys []string) {
-	if len(keys) == 0 {
-		return
-	}
-
-	list := fmt.Sprintf("%.1000s", strings.Join(keys, ", "))
-	if m.omitted.ShouldLog(errors.New(list)) {
-		m.log.Warn("a message's metadata exceeds 4096 bytes; it is moved without its largest items",
-			slog.Int64("offset", offset), slog.String("omitted", list))
-	}
 }

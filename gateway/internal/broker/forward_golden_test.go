@@ -109,6 +109,7 @@ func goldenExchanges() []exchange {
 		Producer: "producer", Metadata: []operator.MetadataItem{{Key: "key", Value: "/w==", Base64: true}}, MetadataOmitted: 1,
 	}
 	copies := &Page{Entries: []PageEntry{{Message: withMetadata, MaybeMoved: true, Replayed: true}}}
+	oversized := &Page{Entries: []PageEntry{{Message: operator.Message{TooLarge: true}}}}
 	numbered := received.received[0]
 	numbered.UniqueSequence = true
 	private := sent
@@ -133,6 +134,7 @@ func goldenExchanges() []exchange {
 		{"move", operation{kind: opMove, target: 5, maxMessages: 6}, outcome{moved: 4, err: consumer.ErrInDoubt}},
 		{"peek", operation{kind: opPeek, peek: &forward.Peek{Max: 1, BodyLimit: 1}}, outcome{peeked: &Page{}}},
 		{"peek at a copy with metadata", operation{kind: opPeek, peek: &forward.Peek{Max: 1, BodyLimit: 1}}, outcome{peeked: copies}},
+		{"peek at an oversized message", operation{kind: opPeek, peek: &forward.Peek{Max: 1, BodyLimit: 1}}, outcome{peeked: oversized}},
 		{"ranking", operation{kind: opPeek, peek: ranking}, outcome{peeked: &Page{Ranked: true, Incomplete: true, Counted: true}}},
 		{"search", operation{kind: opPeek, peek: search}, outcome{peeked: page}},
 		{"report", operation{kind: opReport, target: 5}, outcome{report: report}},
