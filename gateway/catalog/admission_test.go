@@ -384,6 +384,25 @@ func TestConflictIsFoundAtALaterStart(t *testing.T) {
 	})
 }
 
+func TestLookupInAnOlderDeploymentStopsNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t)
+		older := s.admitted("@a")
+		testcheck.Elapse(time.Second)
+		newer := s.admitted("@b", stateRoot("other"))
+		s.create(newer.Catalog, "orders")
+		newer.stop()
+		s.lookUp(older.Catalog, "orders@b")
+
+		newer = s.admitted("@b", stateRoot("other"))
+		select {
+		case <-newer.ended:
+			t.Errorf("the newer deployment stopped: %v", newer.err)
+		case <-time.After(time.Minute):
+		}
+	})
+}
+
 func TestParseDeployment(t *testing.T) {
 	for _, text := range []string{"", "a", "a@", "a@b@c", "../a@b", "a//b@c"} {
 		if d, err := catalog.ParseDeployment(text); err == nil {

@@ -54,7 +54,7 @@ func (c *Catalog) checkNeighbors(ctx context.Context) error {
 		if n.isOlder && n.lead < startedTogether {
 			wait = neighborWait
 		}
-		if _, err := c.checkNeighbor(ctx, n.log, wait); err != nil {
+		if _, err := c.checkNeighbor(ctx, n.log, wait, c.checkOverlap); err != nil {
 			return err
 		}
 	}
@@ -109,9 +109,9 @@ func (c *Catalog) warnOfUnreadable(ctx context.Context, log string, err error) {
 	}
 }
 
-// checkNeighbor returns a *SettingsError if another catalog log belongs to a deployment that serves this gateway's
-// queues. If that log has no records, it waits up to the given time for one, and reports whether there is still none.
-func (c *Catalog) checkNeighbor(ctx context.Context, log string, wait time.Duration) (isEmpty bool, _ error) {
+// checkNeighbor reads another catalog log, and returns the result of check for it. If that log has no records, it waits
+// up to the given time for one, and reports whether there is still none.
+func (c *Catalog) checkNeighbor(ctx context.Context, log string, wait time.Duration, check func(context.Context, *Catalog) error) (isEmpty bool, _ error) {
 	// A second, read-only Catalog reads the other log to its end.
 	other, err := New(Options{
 		Topics: c.opts.Topics, Scheme: c.opts.Scheme, Database: c.opts.Database,
@@ -146,7 +146,7 @@ func (c *Catalog) checkNeighbor(ctx context.Context, log string, wait time.Durat
 			return true, nil
 		}
 	}
-	return false, c.checkOverlap(reading, other)
+	return false, check(reading, other)
 }
 
 // checkOverlap returns a *SettingsError if the other catalog serves this gateway's queues.
@@ -160,6 +160,10 @@ func (c *Catalog) checkOverlap(ctx context.Context, other *Catalog) error {
 			slog.String("state_root", other.names.state))
 		return nil
 	}
+	return c.servedByError(other)
+}
+
+func (c *Catalog) servedByError(other *Catalog) error {
 	return c.servedError(other.names, "use that state root, or another --consumer or --queue-root; if it is no longer in use, drop the topic "+other.log)
 }
 

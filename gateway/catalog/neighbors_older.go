@@ -39,7 +39,7 @@ func (c *Catalog) checkOlderNeighbors(ctx context.Context) (*olderCheck, error) 
 		if !n.isOlder {
 			continue
 		}
-		isEmpty, err := c.checkNeighbor(ctx, n.log, 0)
+		isEmpty, err := c.checkNeighbor(ctx, n.log, 0, c.checkRecordedOverlap)
 		if err != nil {
 			return nil, err
 		}
@@ -48,6 +48,16 @@ func (c *Catalog) checkOlderNeighbors(ctx context.Context) (*olderCheck, error) 
 		}
 	}
 	return check, ctx.Err()
+}
+
+// checkRecordedOverlap is like checkOverlap, but compares only the recorded settings. Single queues do not count, because a
+// client of the other deployment could then stop this one just by looking a queue up.
+func (c *Catalog) checkRecordedOverlap(_ context.Context, other *Catalog) error {
+	recorded := other.recorded()
+	if recorded == nil || !c.overlapsSettings(other.names.with(*recorded)) {
+		return nil
+	}
+	return c.servedByError(other)
 }
 
 // watchOlderNeighbors runs beside the requests, and returns a *SettingsError if an older deployment serves this
@@ -74,7 +84,7 @@ func (c *Catalog) watchOlderNeighbors(ctx context.Context) error {
 	watches, ctx := errgroup.WithContext(ctx)
 	for _, log := range check.empty {
 		watches.Go(func() error {
-			_, err := c.checkNeighbor(ctx, log, emptyNeighborWatch)
+			_, err := c.checkNeighbor(ctx, log, emptyNeighborWatch, c.checkRecordedOverlap)
 			return err
 		})
 	}
