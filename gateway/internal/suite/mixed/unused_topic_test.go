@@ -2,10 +2,13 @@ package mixed_test
 
 import (
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
+	"sqsgate/topicd"
 )
 
 func TestWarningOfATopicThatStaysWithoutAQueue(t *testing.T) {
@@ -54,4 +57,24 @@ func TestWarningOfATopicThatStaysWithoutAQueue(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestConcurrentDeletionsDropOnlyOurTopic(t *testing.T) {
+	t.Parallel()
+	opts := teststack.Options{Server: func(o *topicd.Options) { o.Latency = 10 * time.Millisecond }}
+	teststack.Run(t, opts, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/theirs", 1)
+		queues := []string{"ours", "ours@audit", "ours@billing", "theirs", "theirs@audit"}
+		for _, name := range queues {
+			s.CreateQueue(name, nil)
+		}
+
+		var deleting sync.WaitGroup
+		for _, name := range queues {
+			deleting.Go(func() { s.Call("DeleteQueue", object{"QueueUrl": name}) })
+		}
+		deleting.Wait()
+		s.WantNoYDBTopic("/local/ours")
+		s.WantConsumers("/local/theirs")
+	})
 }
