@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -79,7 +80,8 @@ func (b *Broker) cutoffNow(ctx context.Context, source *Queue) (cutoff, error) {
 // drain waits until subscriptions have processed the messages that were published before the call.
 //
 // Publishers can keep a subscription so far behind that every such wait would time out. While they continue, a retry
-// therefore settles for the messages that preceded the first call.
+// therefore settles for the messages that preceded the first call. A call is no retry if the subscriptions have caught up
+// with the previous call since.
 func (b *Broker) drain(ctx context.Context, key drainKey, source *Queue, cursors []topics.Cursor) error {
 	if len(cursors) == 0 {
 		return nil
@@ -90,6 +92,12 @@ func (b *Broker) drain(ctx context.Context, key drainKey, source *Queue, cursors
 	current, err := b.cutoffNow(waiting, source)
 	if err != nil {
 		return err
+	}
+	if previous, ok := b.drains.previous(key); ok {
+		earlier := drainer{broker: b, source: source, cursors: slices.Clone(cursors)}
+		if earlier.finishesAtOnce(waiting, previous.unfinishedAt(current)) {
+			b.drains.forget(key)
+		}
 	}
 	d := drainer{broker: b, source: source, cursors: cursors}
 	if d.await(waiting, current) {
@@ -105,6 +113,9 @@ func (b *Broker) drain(ctx context.Context, key drainKey, source *Queue, cursors
 		return err
 	}
 	if latest.exceeds(current) && d.dropFinished(first.unfinishedAt(latest)) {
+		b.opts.Logger.LogAttrs(ctx, slog.LevelWarn,
+			"removing SNS subscriptions that cannot catch up with their publishers; messages published since the first attempt are not all delivered",
+			slog.String("topic", source.Topic))
 		return nil
 	}
 	return ErrUndelivered
@@ -134,16 +145,24 @@ type drainer struct {
 	report  topics.Report   // the latest one
 }
 
-// await polls the topic's owner until no subscription is left to wait for. It returns false if ctx ends first.
-func (d *drainer) await(ctx context.Context, upto cutoff) bool {
+// finishesAtOnce polls the topic's owner once, and reports whether no subscription is left to wait for. The request is
+// brief, because a subscription without a queue must not wait for an owner that does not respond.
+func (d *drainer) finishesAtOnce(ctx context.Context, upto cutoff) bool {
 	if d.dropFinished(upto) {
 		return true
 	}
 
-	// The first request is brief, because a subscription without a queue must not wait for an owner that does not respond.
-	brief, cancel := context.WithTimeout(ctx, reportWait)
+	ctx, cancel := context.WithTimeout(ctx, reportWait)
 	defer cancel()
-	d.poll(brief, upto)
+	d.poll(ctx, upto)
+	return len(d.cursors) == 0
+}
+
+// await polls the topic's owner until no subscription is left to wait for. It returns false if ctx ends first.
+func (d *drainer) await(ctx context.Context, upto cutoff) bool {
+	if d.finishesAtOnce(ctx, upto) {
+		return true
+	}
 
 	backoff := retry.Backoff{First: 2 * time.Millisecond, Last: 100 * time.Millisecond}
 	for round := 0; ; round++ {
@@ -200,8 +219,22 @@ type timedOutDrains struct {
 }
 
 type timedOutDrain struct {
-	first   cutoff
-	expires time.Time
+	first, latest cutoff
+	expires       time.Time
+}
+
+// previous returns the cutoff of a drain's latest call that has timed out.
+func (t *timedOutDrains) previous(key drainKey) (cutoff, bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	d, ok := t.byKey[key]
+	return d.latest, ok
+}
+
+func (t *timedOutDrains) forget(key drainKey) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.byKey, key)
 }
 
 // timedOut records that a drain has timed out, and returns the cutoff of its first call.
@@ -218,6 +251,7 @@ func (t *timedOutDrains) timedOut(key drainKey, current cutoff) (first cutoff, i
 	if !isRetry {
 		d.first = current
 	}
+	d.latest = current
 	d.expires = now.Add(drainRetryGap)
 	t.byKey[key] = d
 	return d.first, isRetry

@@ -344,6 +344,23 @@ func TestRetriedRemovalLosesNothingOncePublishersStop(t *testing.T) {
 	})
 }
 
+func TestRemovalAfterCatchingUpIsNoRetry(t *testing.T) {
+	t.Parallel()
+	forEachRemoval(t, func(t *testing.T, remove removal) {
+		s := distantStack(t)
+		arn, publishLarge := backlogged(s)
+		publishLarge(10)
+		s.WantSNS(remove(s, arn), stillDelivering)
+		testcheck.Elapse(time.Minute)
+
+		publishLarge(15)
+		time.AfterFunc(time.Second, func() { publishLarge(1) })
+		s.WantSNS(remove(s, arn), stillDelivering)
+		retryRemoval(s, remove, arn)
+		s.WantVisible("t", 26)
+	})
+}
+
 func TestContinuingPublishersDoNotPreventARemoval(t *testing.T) {
 	t.Parallel()
 	for _, oldOwner := range []bool{false, true} {
