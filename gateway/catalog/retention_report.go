@@ -52,8 +52,11 @@ func (c *Catalog) ReportedRetention(ctx context.Context, q *Queue) int64 {
 // IsReportedRetention reports whether a client's MessageRetentionPeriod, in canonical form, is the shorter period that q
 // reports because of its topic. The client has then probably read the value, and has not chosen it. The errors are those
 // of TopicAttributes.
+//
+// It is false for a consumer that gets its availability period only once it is used. That queue would soon report a longer
+// period than the client has set.
 func (c *Catalog) IsReportedRetention(ctx context.Context, q *Queue, value string) (bool, error) {
-	if !shortens(q, value) {
+	if !shortens(q, value) || c.repairAwaitsUse(q) {
 		return false, nil
 	}
 

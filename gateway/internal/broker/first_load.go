@@ -42,8 +42,9 @@ type firstLoad struct {
 }
 
 // admitLoad returns ErrPeriodRequired if loading q would expire the backlog of an existing topic by a period that nobody
-// has chosen. Once it has admitted a queue, it does no I/O for that queue.
-func (b *Broker) admitLoad(ctx context.Context, q *Queue) error {
+// has chosen. Once it has admitted a queue, it does no I/O for that queue. A purge is always admitted, because it is an
+// order to delete that backlog.
+func (b *Broker) admitLoad(ctx context.Context, q *Queue, op *operation) error {
 	if !q.LacksChosenPeriod() {
 		return nil
 	}
@@ -58,6 +59,10 @@ func (b *Broker) admitLoad(ctx context.Context, q *Queue) error {
 	defer load.turn.Release(1)
 
 	if load.allowed.Load() {
+		return nil
+	}
+	if op.kind == opPurge {
+		load.rejectedAt = time.Time{}
 		return nil
 	}
 	if time.Since(load.rejectedAt) >= rejectionTime {

@@ -32,7 +32,7 @@ func (b *Broker) withFirstPeriod(ctx context.Context, q *Queue, op *operation) (
 		return q, nil
 	}
 	if b.opts.BeforeOpening == nil {
-		return q, b.admitLoad(ctx, q)
+		return q, b.admitLoad(ctx, q, op)
 	}
 
 	chosen, err := b.opts.BeforeOpening(ctx, &q.Queue)
@@ -40,7 +40,7 @@ func (b *Broker) withFirstPeriod(ctx context.Context, q *Queue, op *operation) (
 		return nil, err
 	}
 	if !chosen {
-		return q, b.admitLoad(ctx, q)
+		return q, b.admitLoad(ctx, q, op)
 	}
 
 	now, err := b.Lookup(ctx, q.Name)

@@ -33,8 +33,8 @@ func TestDeletingAllListedQueuesKeepsAnotherApplicationsConsumers(t *testing.T) 
 					s.QueueAttributes("orders@automatic")
 				}
 
-				for _, url := range s.Call("ListQueues", object{})["QueueUrls"].([]any) {
-					s.Call("DeleteQueue", object{"QueueUrl": url})
+				for _, queue := range s.QueueNames() {
+					s.Call("DeleteQueue", object{"QueueUrl": queue})
 				}
 				testcheck.Elapse(time.Minute)
 

@@ -133,7 +133,6 @@ func TestEveryLoadingActionAsksForAPeriod(t *testing.T) {
 		for _, s := range f.All {
 			for action, params := range map[string]object{
 				"ReceiveMessage":       {"QueueUrl": "q", "WaitTimeSeconds": 20},
-				"PurgeQueue":           {"QueueUrl": "q"},
 				"StartMessageMoveTask": {"SourceArn": s.QueueAttributes("q")["QueueArn"]},
 				"SendMessage":          {"QueueUrl": "q.fifo", "MessageBody": "x", "MessageGroupId": "g", "MessageDeduplicationId": "d"},
 			} {
@@ -287,5 +286,15 @@ func TestUnknownBacklogIsNotExpired(t *testing.T) {
 		if n := s.Control.Calls("StreamRead") - reads; n > 0 {
 			t.Errorf("the repeated receives have opened %d read streams, want none", n)
 		}
+	})
+}
+
+func TestPurgeNeedsNoChosenPeriod(t *testing.T) {
+	t.Parallel()
+	teststack.RunWithExistingTopic(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		s.WantError("ReceiveMessage", object{"QueueUrl": "q"}, http.StatusBadRequest, period)
+		s.Call("PurgeQueue", object{"QueueUrl": "q"})
+		s.Send("q", "after")
+		s.WantDrained("q", "after")
 	})
 }

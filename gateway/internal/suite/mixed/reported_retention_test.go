@@ -21,7 +21,7 @@ const oneDay = "86400"
 func reportedPeriod(s *teststack.Stack, queue string) any {
 	s.T.Helper()
 	result := s.Call("GetQueueAttributes", object{"QueueUrl": queue, "AttributeNames": []string{period}})
-	return result["Attributes"].(object)[period]
+	return teststack.Nested(result, "Attributes")[period]
 }
 
 // wantReported checks the period in the metrics, GetQueueAttributes and the admin API.
@@ -162,5 +162,17 @@ func TestCreateQueueAcceptsThePeriodThatItsOwnRepairEnds(t *testing.T) {
 		for queue, other := range map[string]string{"q@billing": "3600", "own": oneDay} {
 			s.WantError("CreateQueue", object{"QueueName": queue, "Attributes": object{period: other}}, http.StatusBadRequest, "different value")
 		}
+	})
+}
+
+// One day is both a common choice and YDB's default.
+func TestChosenPeriodThatEqualsTheTopicsIsStored(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/orders", 1, "billing")
+		setOne(s, "orders@billing", period, oneDay)
+		s.Receive("orders@billing", nil)
+		testcheck.Elapse(2 * time.Minute)
+		wantReported(t, s, "orders@billing", oneDay)
 	})
 }

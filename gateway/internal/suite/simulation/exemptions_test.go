@@ -26,7 +26,7 @@ const (
 	// While there are faults, the counts of a queue have only a lower bound.
 	estimatedCounts exemption = "C3 | A partition has failed, for example because a write to the journal failed, and has not recovered yet. | All messages after its committed offset count as visible, even deleted ones."
 	// A count may miss a message that another process has acknowledged less than CountsLag earlier, unless all three are 0.
-	laggingCounts exemption = "C1 | You ask one gateway process for the counts, but a message was not sent through that process. | The message can be missing from the counts for up to five seconds after it is stored."
+	laggingCounts exemption = "C1 | You ask one gateway process for the counts, but a message was not sent or moved through that process. | The message can be missing from the counts for up to five seconds after it is stored."
 	// On seeds with faults, the numbers of dropped and expired publications have only a lower bound.
 	recountedOutcomes exemption = "S1 | A gateway crashes or fails over. | A subscription's metrics can count an SNS message twice."
 	// While there are faults, two responses to one deduplication ID may differ.
