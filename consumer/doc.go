@@ -15,8 +15,7 @@
 // A lease, delete or visibility change is durable when its call succeeds. After [ErrUnavailable], the outcome is unknown
 // and the caller may retry. [ErrMoved] means that another gateway owns the queue.
 //
-// The package is designed for sqsgate's own server. Its released names keep working in later
-// releases (docs/upgrading.md#compatibility-policy).
+// The package is part of sqsgate's server, and its API can change in any release.
 package consumer
 
 // # Design

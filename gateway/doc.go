@@ -3,8 +3,7 @@
 // Create a Server with New and serve its Handler; cmd/sqsgate owns the configuration, the
 // listeners and the http.Server.
 //
-// The package is designed for sqsgate's own server. Its released names keep working in later
-// releases (docs/upgrading.md#compatibility-policy).
+// The package is part of sqsgate's server, and its API can change in any release.
 //
 // A request passes through the middleware (middleware.go: request ID, logging, metrics, panic recovery), admission
 // (serve.go), the route table (routes.go) and its action (action_<name>.go or sns_*.go). Actions work on the types of

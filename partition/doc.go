@@ -7,8 +7,7 @@
 // MessageGroupId to a partition. The package knows nothing about queues, deduplication or receives.
 // Where its comments say "move", they include replays, which also write through Lanes.
 //
-// The package is designed for sqsgate's own server. Its released names keep working in later
-// releases (docs/upgrading.md#compatibility-policy).
+// The package is part of sqsgate's server, and its API can change in any release.
 //
 // # Ownership of bytes
 //

@@ -2,8 +2,7 @@
 // (docs/adr/0016-a-queue-has-one-owner-among-several-gateways.md). It multiplexes opaque requests and responses over one
 // gRPC stream per peer. A gateway runs a Server with a Handler, and sends requests with Conns.Do.
 //
-// The package is designed for sqsgate's own server. Its released names keep working in later
-// releases (docs/upgrading.md#compatibility-policy).
+// The package is part of sqsgate's server, and its API can change in any release.
 //
 // Every connection starts with a mutual handshake, after TLS (if configured) and before HTTP/2.
 // Each side states its database, state root and protocol versions, and proves knowledge of a shared

@@ -17,6 +17,5 @@
 // FORMAT.md describes the records. A Log has a goroutine that receives acknowledgements, and one that
 // sends while appends are queued. Close joins both. A Scan has two while it opens its read session.
 //
-// The package is designed for sqsgate's own server. Its released names keep working in later
-// releases (docs/upgrading.md#compatibility-policy).
+// The package is part of sqsgate's server, and its API can change in any release.
 package journal

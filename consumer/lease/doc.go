@@ -18,8 +18,7 @@
 //
 // The inputs Hold, HoldOnly and Ended are not journaled, so the caller must repeat them after a restart.
 //
-// The package is designed for sqsgate's own server. Its released names keep working in later
-// releases (docs/upgrading.md#compatibility-policy).
+// The package is part of sqsgate's server, and its API can change in any release.
 package lease
 
 // # Rules

@@ -2,8 +2,7 @@
 // creates and drops their topics. Create a Catalog with New, keep Run running, and then call Get,
 // Create, Delete and the other methods from any goroutine.
 //
-// The package is designed for sqsgate's own server. Its released names keep working in later
-// releases (docs/upgrading.md#compatibility-policy).
+// The package is part of sqsgate's server, and its API can change in any release.
 //
 // # The log
 //
