@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 
 	"sqsgate/codec"
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/sns/filter"
 )
 
 // Names of the topic and subscription attributes that have an effect or a default.
@@ -146,11 +146,32 @@ func unknownAttribute(name string) error {
 	return Invalid("AttributeName Reason: Unknown attribute %.256s", name)
 }
 
-// sameJSON reports whether two texts are JSON documents with the same content.
+// sameJSON reports whether two texts are JSON documents with the same content. Numbers are equal if a filter cannot tell
+// them apart.
 func sameJSON(a, b string) bool {
-	var x, y any
-	if json.Unmarshal([]byte(a), &x) != nil || json.Unmarshal([]byte(b), &y) != nil {
-		return false
+	x, validX := decodeJSON(a)
+	y, validY := decodeJSON(b)
+	return validX && validY && sameValue(x, y)
+}
+
+func decodeJSON(text string) (value any, valid bool) {
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber()
+	err := decoder.Decode(&value)
+	return value, err == nil && json.Valid([]byte(text))
+}
+
+func sameValue(a, b any) bool {
+	switch x := a.(type) {
+	case map[string]any:
+		y, ok := b.(map[string]any)
+		return ok && maps.EqualFunc(x, y, sameValue)
+	case []any:
+		y, ok := b.([]any)
+		return ok && slices.EqualFunc(x, y, sameValue)
+	case json.Number:
+		y, ok := b.(json.Number)
+		return ok && filter.SameNumber(x, y)
 	}
-	return reflect.DeepEqual(x, y)
+	return a == b
 }

@@ -76,6 +76,13 @@ func numberScalar(text string) (v scalar, ok bool) {
 	return v, err == nil && !math.IsNaN(n) && !math.IsInf(n, 0)
 }
 
+// SameNumber reports whether two numbers in a policy match the same values.
+func SameNumber(a, b json.Number) bool {
+	v, validV := numberScalar(string(a))
+	w, validW := numberScalar(string(b))
+	return a == b || (validV && validW && v == w)
+}
+
 // parseScalar converts a value of a policy.
 func parseScalar(value any) (scalar, error) {
 	switch value := value.(type) {
