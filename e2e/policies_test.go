@@ -96,12 +96,10 @@ func TestEnforcedPolicies(t *testing.T) {
 		wantCode(t, "a send without TLS", send(admin, dead), "AccessDenied")
 		topic.subscribe(billing, attributes{"RawMessageDelivery": "true", "RedrivePolicy": `{"deadLetterTargetArn":"` + dead.Attributes()["QueueArn"] + `"}`})
 		topic.publish(sns.PublishInput{Message: aws.String("without a grant")})
-		wantEqual(t, "the dead letter", *dead.ReceiveOne().Body, "without a grant")
-		setPolicy(billing, cdkPolicy, *topic.ARN)
-		topic.publish(sns.PublishInput{Message: aws.String("with a grant")})
-		wantEqual(t, "the delivery", *billing.ReceiveOne().Body, "with a grant")
 		testcheck.Eventually(t, 5*time.Second, "the reason in the log", func() bool {
 			return strings.Contains(d.GatewayLog(), ":billing allows sqs:SendMessage to "+*topic.ARN)
 		})
+		setPolicy(billing, cdkPolicy, *topic.ARN)
+		wantEqual(t, "the retried delivery", *billing.ReceiveOne().Body, "without a grant")
 	}, "--auth-mode=sigv4", "--auth-keys-file", keys, "--auth-policies=enforce")
 }

@@ -54,6 +54,8 @@ type delivery struct {
 	// failing names the queue whose last write failed. That queue gets one record at a time until a write
 	// succeeds, which leaves the memory to other queues.
 	failing string
+	// unreported is the offset after the last message whose denial was reported before its retries.
+	unreported int64
 	// sequenceNumber, if set, computes a message's SequenceNumber at delivery time. An upgrade switches to higher numbers,
 	// so a mix of cached and newly computed numbers could be out of order.
 	sequenceNumber func(offset int64) string
@@ -100,7 +102,8 @@ type writer interface {
 }
 
 // plan builds the next batch by deciding what to do with each message, in order. It does no I/O. If the first message
-// needs a settings refresh or a queue lookup, it returns errUnconfirmed or an unknownQueueError.
+// needs a settings refresh or a queue lookup, it returns errUnconfirmed or an unknownQueueError. If that message must wait
+// for a policy to allow it, plan returns a *deniedError.
 func (d *delivery) plan(ctx context.Context, publications []*Publication) error {
 	d.steps = d.steps[:0]
 	d.to = nil
@@ -196,7 +199,9 @@ func (d *delivery) decide(p *Publication, now time.Time) (decided step, err erro
 			decided.reason = errNoQueue
 		case to.Enforced && !confirmed: // the policy may have changed through another gateway
 			return decided, errUnconfirmed
-		case to.Enforced && to.Denial != nil:
+		case to.denies() && d.retriesDenial(p):
+			return decided, &deniedError{to.Access}
+		case to.denies():
 			decided.reason = to.Denial
 			decided.report = to.Report
 		default:
@@ -243,7 +248,9 @@ func (d *delivery) deadLetter(p *Publication, s *step) error {
 		return unknownQueueError(d.settings.DeadLetters)
 	case to == nil:
 		s.reason = fmt.Errorf("%w; the dead-letter queue does not exist", s.reason)
-	case to.Enforced && to.Denial != nil:
+	case to.denies() && d.retriesDenial(p):
+		return &deniedError{to.Access}
+	case to.denies():
 		s.reason = fmt.Errorf("%w; it cannot go to the dead-letter queue, because %w", s.reason, to.Denial)
 	default:
 		origin := codec.Origin{Subscription: d.settings.ARN, Queue: d.settings.Queue, Reason: s.reason.Error()}
@@ -286,7 +293,7 @@ func (d *delivery) write(ctx context.Context, w writer) (done int, err error) {
 		if !s.counted {
 			d.count(ctx, s.outcome, 1, position{d.partition, s.offset}, s.reason)
 		}
-		if s.report != nil {
+		if s.report != nil && s.offset >= d.unreported {
 			s.report()
 		}
 		delete(d.rejected, s.offset)

@@ -13,7 +13,8 @@
 // a cache (cache.go) or has them read again (catch_up.go). It decides each message's outcome, such as
 // delivered, filtered or dead-lettered (delivery.go). It then writes to the queue through idempotent
 // producers, called lanes (writer.go). One batch of writes is called a run, and is sized to fit the
-// queue's speed (pace.go) and the memory budget (budget.go).
+// queue's speed (pace.go) and the memory budget (budget.go). A delivery that a policy denies is retried
+// until the message is 20 seconds old (denied.go).
 //
 // A retry first checks what earlier attempts have stored (settled.go, doubt.go). The dispatcher saves all cursors
 // in a checkpoint once a second, and before it hands the partition off to another gateway (checkpoint.go).

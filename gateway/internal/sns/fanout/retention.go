@@ -59,7 +59,7 @@ func (w *worker) limitWait(ctx context.Context) {
 	if err != nil || queue == nil {
 		return
 	}
-	if denied := queue.Enforced && queue.Denial != nil; !denied {
+	if !queue.denies() {
 		w.waitLimit = w.dispatcher.waitLimit(ctx)
 	}
 }

@@ -52,7 +52,7 @@ type Target struct {
 type Access struct {
 	// Enforced is set if queue policies are enforced. Otherwise a Denial is only reported.
 	Enforced bool
-	// Denial is why the topic may not deliver, or nil. If Denial is set, Report is set too, and is called for each
+	// Denial is why the topic may not deliver, or nil. If Denial is set, Report is set too, and is called once for each
 	// denied message.
 	Denial error
 	Report func()

@@ -270,6 +270,7 @@ func (t *Topic) positions() (positions map[uint64]map[int64]int64, unconfirmed b
 // Statuses returns the status of each subscription by ID. It asks the server for a partition's end
 // offset only if the dispatcher has not caught up with it.
 func (t *Topic) Statuses(ctx context.Context) (map[uint64]*Status, error) {
+	t.Changed() // withdraws the denials of policies that may have changed
 	statuses := make(map[uint64]*Status)
 	for _, e := range t.list().entries {
 		statuses[e.ID] = new(e.Status())

@@ -23,6 +23,7 @@ type worker struct {
 	delivery
 	dispatcher *dispatcher
 	cursor     *cursor
+	listed     *listing // the one that the current attempt began with
 	writer     laneWriter
 	memory     reservation
 	pace       pace
@@ -99,7 +100,11 @@ func (w *worker) run(ctx context.Context) {
 			w.finish(ctx, offset, w.dispatcher.confirm(ctx))
 		default:
 			offset, err := w.attempt(ctx, offset)
-			w.finish(ctx, offset, err)
+			if denied, ok := errors.AsType[*deniedError](err); ok {
+				w.awaitPolicy(ctx, offset, denied)
+			} else {
+				w.finish(ctx, offset, err)
+			}
 		}
 	}
 }
@@ -117,6 +122,7 @@ func (w *worker) next(ctx context.Context) (entry *Entry, offset int64, skipping
 	if ctx.Err() == nil && c.position() < d.head.offset {
 		w.settings = c.Settings
 		w.confirmed = d.confirmed
+		w.listed = d.listed
 		clear(w.targets)
 		return c.Entry, c.offset, c.skipped.offset > c.offset
 	}
@@ -305,9 +311,9 @@ func (w *worker) finish(ctx context.Context, offset int64, err error) {
 	case ctx.Err() != nil:
 	case advanced:
 		d.dirty.send()
-		// The cursor also advances when messages expire, so progress does not prove that the queue has recovered.
+		// The cursor also advances when messages expire or are denied, so progress does not prove that the queue has recovered.
 		w.failures = 0
-		if w.failing == "" {
+		if w.failing == "" && !w.targets[w.settings.Queue].denies() {
 			w.clearFailure()
 		}
 	case err != nil:

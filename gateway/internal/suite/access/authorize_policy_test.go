@@ -76,7 +76,7 @@ func TestPolicyModes(t *testing.T) {
 			topic := s.CreateSNSTopic("t", nil)
 			s.SubscribeRaw(topic, "ungranted")
 			s.Publish(topic, "1", "2")
-			testcheck.Elapse(5 * time.Second)
+			testcheck.Elapse(25 * time.Second)
 			s.WantDeliveries("t", "ungranted", int64(len(want.delivered)), 0, 0, int64(2-len(want.delivered)))
 			if diff := cmp.Diff(want.decisions, decisions(s)); diff != "" {
 				t.Errorf("%s: decisions (-want +got):\n%s", mode, diff)
@@ -314,7 +314,7 @@ func TestDeniedPublicationsAreDeadLetters(t *testing.T) {
 		sub := s.SubscribeRaw(topic, "kept", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
 		s.SubscribeRaw(topic, "lost", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("kept"))
 		s.Publish(topic, "1")
-		testcheck.Elapse(5 * time.Second)
+		testcheck.Elapse(25 * time.Second)
 		s.WantDeliveries("t", "lost", 0, 0, 0, 1)
 		if got := s.SubscriptionStatus("t", "lost").LastRejection; !strings.HasPrefix(got, "statement 2 in") || !strings.Contains(got, "dead-letter queue, because no statement") {
 			t.Errorf("the last rejection is %q", got)
@@ -332,7 +332,7 @@ func TestDeniedPublicationsAreDeadLetters(t *testing.T) {
 		}
 		s.StoreQueue("kept", teststack.GrantToTopic("t"))
 		s.Publish(topic, "2")
-		testcheck.Elapse(5 * time.Second)
+		testcheck.Elapse(25 * time.Second)
 		s.WantDrained("granted", "1", "2")
 		s.WantDrained("dead", "1")
 		s.WantDrained("kept", "2", "2") // one is the dead letter of lost

@@ -99,7 +99,7 @@ func TestOnlyTheQueueAndThePathDecideOnADelivery(t *testing.T) {
 		s.SubscribeRaw(topic, "orders@billing")
 		publish := func(body string) {
 			s.Publish(topic, body)
-			testcheck.Elapse(5 * time.Second)
+			testcheck.Elapse(25 * time.Second)
 		}
 		publish("ungranted")
 		s.StoreQueue("orders", teststack.Statement("Allow", shopUser, "sqs:ReceiveMessage"))
