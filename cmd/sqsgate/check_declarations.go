@@ -109,7 +109,7 @@ func trialConfig(cfg config.Config) config.Config {
 // tryDeclarations creates the stand-ins, and then the declarations of cfg. It opens no port.
 // If the declarations fail, it returns what rejected makes of the error.
 func tryDeclarations(ctx context.Context, cfg config.Config, standIns []gateway.Declaration, rejected func(error) error) (err error) {
-	p := &gatewayProcess{cfg: cfg, log: slog.New(slog.DiscardHandler), reg: prometheus.NewRegistry(), failed: make(chan error, 1)}
+	p := &gatewayProcess{cfg: cfg, trial: true, log: slog.New(slog.DiscardHandler), reg: prometheus.NewRegistry(), failed: make(chan error, 1)}
 	defer func() { err = errors.Join(err, p.stop()) }()
 
 	if p.keys, err = loadKeys(cfg); err != nil {

@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
+	"sqsgate/config"
+	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
@@ -66,6 +69,28 @@ func TestCheckRejectsANameAsDeadLetterTarget(t *testing.T) {
 	status, output := checkFile(t, "queues: [{name: dead}, "+redrivenQueue("jobs", "dead")+"]", "--offline")
 	if status != exitUsage || !strings.Contains(output, "Invalid value for deadLetterTargetArn") || strings.Contains(output, "# OK") {
 		t.Errorf("status %d:\n%s", status, output)
+	}
+}
+
+// A loaded SNS topic has a dozen goroutines. The test counts those of the process, so it must not be parallel.
+func TestCheckLoadsNoSubscribedTopic(t *testing.T) {
+	const topics = 200
+	cfg := trialConfig(resolveFlags(t, ""))
+	cfg.Queues = config.Queues{{Name: "q"}}
+	for i := range topics {
+		cfg.SNSTopics = append(cfg.SNSTopics, declared.Topic{Name: fmt.Sprint("t", i), Subscriptions: []declared.Subscription{{Queue: "q"}}})
+	}
+	cfg.SNSTopics = append(cfg.SNSTopics, declared.Topic{Name: "last", Subscriptions: []declared.Subscription{{Queue: "undeclared"}}})
+
+	before := runtime.NumGoroutine()
+	err := tryDeclarations(t.Context(), cfg, nil, func(err error) error {
+		if added := runtime.NumGoroutine() - before; added >= topics {
+			t.Errorf("%d topics have added %d goroutines", topics, added)
+		}
+		return err
+	})
+	if err == nil || !strings.Contains(err.Error(), "undeclared") {
+		t.Errorf("got %v, want the rejection of the last topic", err)
 	}
 }
 

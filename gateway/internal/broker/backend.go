@@ -39,6 +39,7 @@ type Backend struct {
 	// full. The catalog clears the flag, and tests whether it can still write.
 	RequestFailed atomic.Bool
 
+	conn    *ydb.Conn                           // nil unless Connect has made the Backend
 	watcher func(q catalog.Queue, deleted bool) // called for each catalog change; set by New
 	// groupsMoved is called when the pool or the consumer notices that added partitions have remapped message
 	// groups. New sets it.
@@ -68,7 +69,7 @@ type BackendOptions struct {
 // Connect creates a catalog, a pool and a consumer, and connects them to each other. log and reg are
 // the defaults for components whose options set no logger or registerer.
 func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *Backend, err error) {
-	b = &Backend{Clock: cmp.Or(o.Consumer.Clock, &clock.Clock{Remote: o.Consumer.CheckClock})}
+	b = &Backend{conn: o.Conn, Clock: cmp.Or(o.Consumer.Clock, &clock.Clock{Remote: o.Consumer.CheckClock})}
 	b.ReadQuota = o.Consumer.ReadQuota
 	b.CopiesToAllQueues = o.Consumer.CopiesToAllQueues
 	b.groupsMoved = func(context.Context, string, int) {}

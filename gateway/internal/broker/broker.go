@@ -21,6 +21,7 @@ type Options struct {
 	PublicURL     string
 	Encodings     codec.Encodings
 	DeliveryBytes int64
+	NoDeliveries  bool
 	// DeliveryAccess applies queue policies to SNS deliveries.
 	DeliveryAccess topics.Access
 	// BeforeOpening, if set, applies the MessageRetentionPeriod from the configuration file before a queue on an existing
@@ -55,6 +56,7 @@ type Broker struct {
 	published       recentWrites // by the catalog name of the SNS topic
 	throttled       ownerThrottling
 	subscribed      subscriptionIndex
+	subscribing     firstSubscribes
 	drains          timedOutDrains
 	stamps          stamper
 	admissions      admissions
@@ -82,7 +84,7 @@ func New(backend *Backend, o Options) *Broker {
 		Catalog: b.Catalog, Consumer: b.Consumer, Pool: b.Pool, Homes: b.Homes, Clock: b.Clock,
 		Database: o.Database, Region: o.Region, Account: o.Account, PublicURL: o.PublicURL, Encodings: o.Encodings,
 		QueueName: b.NameOfARN, Depth: b.depth, Report: b.topicReport, DeliveryBytes: o.DeliveryBytes, Access: o.DeliveryAccess,
-		SequenceNumber: b.sequenceNumber, Logger: o.Logger, Registerer: o.Registerer,
+		NoDeliveries: o.NoDeliveries, SequenceNumber: b.sequenceNumber, Logger: o.Logger, Registerer: o.Registerer,
 	})
 	f := promauto.With(o.Registerer) // a nil Registerer leaves the metrics unregistered
 	f.NewGaugeFunc(prometheus.GaugeOpts{

@@ -14,26 +14,23 @@ import (
 	"sqsgate/internal/sns/entry"
 )
 
-// A review brings this gateway's deliveries in line with the catalog. After a creation or an update, it visits only the
-// changed SNS topics, so that the time to create many topics grows linearly.
+// A review brings this gateway's deliveries in line with the catalog. After a change, it visits only the changed SNS
+// topics, so that the time to create or delete many topics grows linearly.
 
 // dueTopics holds the SNS topics that the next review must visit. The zero value is empty.
 type dueTopics struct {
 	mu    sync.Mutex
 	all   bool
 	names map[string]bool
+	// deleted is set from a deletion until the next full review, which frees the state of deleted topics.
+	deleted bool
 }
 
-// note records a change of the named catalog entry. A deletion makes all topics due, because only a full review frees
-// the state of deleted topics.
+// note records a change of the named catalog entry.
 func (d *dueTopics) note(entryName string, deleted bool) {
-	if deleted {
-		d.addAll()
-		return
-	}
-
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.deleted = d.deleted || deleted
 	if d.names == nil {
 		d.names = make(map[string]bool)
 	}
@@ -57,12 +54,21 @@ func (d *dueTopics) take() (names []string, all bool) {
 	all = d.all
 	d.names = nil
 	d.all = false
+	d.deleted = d.deleted && !all
 	return names, all
 }
 
-// run reviews the deliveries after each change, and periodically. It returns when no subscriptions are left.
+// awaitsFullReview reports whether the state of a deleted topic may be left to free.
+func (d *dueTopics) awaitsFullReview() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.deleted
+}
+
+// run reviews the deliveries after each change, and periodically. It returns when no subscriptions are left, and the
+// state of deleted topics is freed.
 func (s *Service) run() {
-	if s.opts.Catalog.Await(s.lifetime) != nil {
+	if s.opts.NoDeliveries || s.opts.Catalog.Await(s.lifetime) != nil {
 		return
 	}
 	ticker := time.NewTicker(reviewInterval)
@@ -75,7 +81,7 @@ func (s *Service) run() {
 		} else {
 			s.reviewChanged(names)
 		}
-		if !s.hasSubscriptions(entry.Subscriptions) {
+		if !s.hasSubscriptions(entry.Subscriptions) && !s.due.awaitsFullReview() {
 			return
 		}
 

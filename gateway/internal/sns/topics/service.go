@@ -55,6 +55,8 @@ type Options struct {
 	DeliveryBytes int64
 	// Access decides whether a queue's access policy lets an SNS topic deliver to it.
 	Access Access
+	// NoDeliveries keeps the Service from loading the topics that have subscriptions.
+	NoDeliveries bool
 
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
