@@ -26,6 +26,10 @@ type policies struct {
 	// warnedOfSharing limits the warnings about shared YDB topics. It is separate from warned, so that a topic with
 	// many queues cannot suppress the other warnings.
 	warnedOfSharing repeats.Line
+	// warnedOfPrincipals does the same for the principals that no access key has.
+	warnedOfPrincipals repeats.Line
+	// callers returns the current access keys, or nil without authentication. Only a Server sets it.
+	callers func() *callers
 
 	mu       sync.RWMutex
 	compiled map[string]compiledPolicy // by the name of the catalog entry

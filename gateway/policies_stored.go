@@ -58,7 +58,7 @@ func queuesAndTopics(c *catalog.Catalog) []catalog.Queue {
 	return slices.Concat(c.Entries("", "", math.MaxInt), c.SNS().List(entry.Topics, "", math.MaxInt))
 }
 
-// warnOfStored logs the stored policies that do not fit the server's ARNs, as after a change of the account.
+// warnOfStored logs the stored policies that do not fit the server's ARNs or access keys, as after a change of the account.
 func (p *policies) warnOfStored(all []catalog.Queue) {
 	if p.opts.Policies == policiesOff {
 		return
@@ -68,7 +68,15 @@ func (p *policies) warnOfStored(all []catalog.Queue) {
 	account := slog.String("account", p.opts.Account)
 	found := 0
 	for i := range all {
-		arn, statements := p.unmatchable(&all[i])
+		text := all[i].Attributes[api.AttrPolicy]
+		if text == "" {
+			continue
+		}
+		service, arn := p.resourceOf(&all[i])
+		compiled, _ := p.compile(service, text) // An invalid policy can still be evaluated.
+		p.warnOfUnknownPrincipals(arn, compiled)
+
+		statements := p.unmatchable(arn, compiled)
 		if len(statements) == 0 {
 			continue
 		}
@@ -85,16 +93,9 @@ func (p *policies) warnOfStored(all []catalog.Queue) {
 	}
 }
 
-// unmatchable returns the ARN of q, and the statements of its Policy that name only other accounts or resources.
-func (p *policies) unmatchable(q *catalog.Queue) (arn string, statements []string) {
-	text := q.Attributes[api.AttrPolicy]
-	if text == "" {
-		return "", nil
-	}
-
-	service, arn := p.resourceOf(q)
-	compiled, _ := p.compile(service, text) // An invalid policy can still be evaluated.
-	statements = slices.Concat(compiled.Inapplicable(arn), compiled.OfOtherAccounts(p.opts.Account))
+// unmatchable returns the statements of a resource's Policy that name only other accounts or resources.
+func (p *policies) unmatchable(arn string, compiled *policy.Policy) []string {
+	statements := slices.Concat(compiled.Inapplicable(arn), compiled.OfOtherAccounts(p.opts.Account))
 	slices.Sort(statements)
-	return arn, slices.Compact(statements)
+	return slices.Compact(statements)
 }

@@ -86,6 +86,17 @@ func newKeyring(keys []Key) (keyring, error) {
 	return ring, nil
 }
 
+// HasPrincipal reports whether an access key has the principal.
+func (v *Verifier) HasPrincipal(name string) bool { return v.principals[name] }
+
+func (r keyring) principals() map[string]bool {
+	names := make(map[string]bool, len(r))
+	for _, k := range r {
+		names[k.Principal] = true
+	}
+	return names
+}
+
 // rulesOf copies an access key's list of names. A list with "*" becomes nil, which allows all names. It is
 // used only for keys that have a Topics list.
 func rulesOf(list []string) []string {

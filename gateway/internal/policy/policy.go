@@ -42,6 +42,7 @@ type Statement struct {
 	notPrincipal, notAction, notResource bool
 	conditions                           []condition
 	keys                                 []string   // condition keys in its conditions and variables, as written
+	identities                           []string   // the AWS principals without wildcards, as canonical ARNs
 	accounts                             [][]string // account IDs, one list for each element or condition that names any
 	resourceAccounts                     []string   // account IDs in Resource; nil if one of its values may match every account
 

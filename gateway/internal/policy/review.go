@@ -20,6 +20,25 @@ func (p *Policy) AbsentKeys(constants Constants) []string {
 	return slices.Compact(absent)
 }
 
+// UnknownInDenials returns the principals that the Deny statements name in Principal or NotPrincipal, other than the
+// account itself and its users. It omits services and patterns.
+func (p *Policy) UnknownInDenials(account string, isUser func(name string) bool) (unknown []string) {
+	for i := range p.Statements {
+		if !p.Statements[i].Deny {
+			continue
+		}
+		for _, arn := range p.Statements[i].identities {
+			name, inAccount := strings.CutPrefix(arn, "arn:aws:iam::"+account+":user/")
+			known := arn == rootARN(account) || (inAccount && isUser(name))
+			if !known {
+				unknown = append(unknown, arn)
+			}
+		}
+	}
+	slices.Sort(unknown)
+	return slices.Compact(unknown)
+}
+
 // Inapplicable returns the names of the statements whose Resource or NotResource rules out an ARN,
 // whatever values their variables have.
 func (p *Policy) Inapplicable(arn string) (names []string) {

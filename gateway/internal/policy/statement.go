@@ -142,6 +142,9 @@ func (sc *statementCompiler) addPrincipals(kind string, names []string) {
 		if kind == "aws" {
 			sc.users = append(sc.users, newPattern(sc.canonical(name), true, false))
 		}
+		if kind == "aws" && !hasWildcard(name) {
+			sc.identities = append(sc.identities, sc.canonical(name))
+		}
 		if kind == "service" || (kind == "aws" && name == "*") {
 			sc.services = append(sc.services, newPattern(name, true, false))
 		}
