@@ -112,7 +112,7 @@ func (g *guard) decideCached(c *call, d *demand, keyAllowsResource bool) (allowe
 	if allowed && c.event.change == nil {
 		return true, reason, nil
 	}
-	q, err := g.entry(d.name, d.onTopic())
+	q, err := g.entryFor(c, d)
 	if err != nil {
 		return false, "", err
 	}
@@ -137,6 +137,17 @@ func (g *guard) decideCached(c *call, d *demand, keyAllowsResource bool) (allowe
 		g.granted[key] = reason
 	}
 	return allowed, reason, nil
+}
+
+// entryFor returns the queue or SNS topic of a demand. It does not catch up with the catalog if the action does.
+func (g *guard) entryFor(c *call, d *demand) (catalog.Queue, error) {
+	if d.onTopic() || c.unseen == "" || d.name != c.unseen {
+		return g.entry(d.name, d.onTopic())
+	}
+
+	q, _ := g.opts.Catalog.Look(d.name)
+	q.Name = cmp.Or(q.Name, g.canonical(d.name))
+	return q, nil
 }
 
 // entry returns a queue or SNS topic from the catalog, even if another gateway has only just created it. If it does not

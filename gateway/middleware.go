@@ -36,6 +36,8 @@ type call struct {
 	traffic  requestTraffic
 	// position is the catalog's position when the action began.
 	position int64
+	// unseen names the queue for which the action itself catches up with the catalog; see Server.mayUseSoFar.
+	unseen   string
 	need     pending.Need // what the action needs of a declared queue or SNS topic
 	inFlight bool         // counted in Server.inFlight
 	public   bool         // the request arrived on the SQS port
