@@ -1,0 +1,78 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/forward"
+	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/operator"
+	"sqsgate/internal/format"
+)
+
+// These bound the search of a dead-letter queue for the queues to which its messages would return.
+const (
+	originSearchTime     = 3 * time.Second
+	originSearchMessages = 100_000
+)
+
+// mustConfine reports whether a task without a destination could return messages to a queue to which its caller may not
+// send. mayMove has checked only the queues that still use the dead-letter queue. t.Cursor must be set.
+func (s *Server) mustConfine(ctx context.Context, c *call, source *broker.Queue, t *catalog.Task) bool {
+	switch {
+	case t.Destination != "" || s.opts.Catalog.Level() < format.Cursors:
+		return false
+	case c.caller != nil && !c.caller.Allows("SendMessage", ""):
+		return true
+	case !s.guard.mayDenySends(c):
+		return false
+	case s.opts.Policies != policiesDeny || t.Cursor == "":
+		return true
+	}
+
+	origins, complete := s.originsOf(ctx, source)
+	for name := range origins {
+		q, _ := s.opts.Catalog.Look(name)
+		q.Name = cmp.Or(q.Name, s.guard.canonical(name))
+		if s.guard.deniesSend(s.guard.sendBy(c), &q) {
+			return true
+		}
+	}
+	return !complete
+}
+
+// originsOf returns the names of the queues from which the messages of a dead-letter queue came, and whether it has
+// seen every message.
+func (s *Server) originsOf(ctx context.Context, q *broker.Queue) (names map[string]bool, complete bool) {
+	ctx, cancel := context.WithTimeout(ctx, originSearchTime)
+	defer cancel()
+
+	names = make(map[string]bool)
+	var cursor []consumer.Position
+	for scanned := int64(0); ctx.Err() == nil; {
+		page, err := s.broker.Peek(ctx, q, forward.Peek{Max: operator.MaxMessageLimit, BodyLimit: 1}, cursor)
+		if err != nil {
+			break
+		}
+
+		for i := range page.Entries {
+			m := &page.Entries[i].Message
+			if m.DeadLetterSubscription != "" { // A peek shows the subscription's queue instead of the one that a move uses.
+				return names, false
+			}
+			source := m.DeadLetterSource // a name, or an ARN that the server would not accept from a client
+			names[source[strings.LastIndexByte(source, ':')+1:]] = true
+		}
+		if cursor = page.Cursor; len(cursor) == 0 {
+			return names, true
+		}
+		if scanned += page.Scanned; scanned >= originSearchMessages {
+			break
+		}
+	}
+	return names, false
+}
