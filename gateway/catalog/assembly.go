@@ -36,7 +36,7 @@ func (a *assembly) add(l logged) (snapshot *record, rest []logged) {
 	}
 	whole := a.snapshots[r.Snapshot]
 	if whole == nil || r.Part == 0 {
-		whole = &record{Op: opSnapshot, Upto: r.Upto, Deployment: r.Deployment, Protocol: r.Protocol}
+		whole = &record{Op: opSnapshot, Upto: r.Upto, Deployment: r.Deployment, Account: r.Account, Protocol: r.Protocol}
 		a.snapshots[r.Snapshot] = whole
 	}
 	if r.Part != whole.Part || r.Upto != whole.Upto {

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path"
@@ -63,8 +64,9 @@ func (n names) nameOf(q *Queue) (string, bool) {
 }
 
 // deploy applies a record that sets the queue root and default consumer. The first such record wins. A later one takes
-// effect only if its Replaces field matches the current settings.
+// effect only if its Replaces field matches the current settings. The record's account takes effect in any case.
 func (s *state) deploy(r *record) (outcome, []change) {
+	s.account = cmp.Or(r.Account, s.account)
 	to := s.names.with(*r.Deployment)
 	switch {
 	case s.deployment == nil:
@@ -82,7 +84,7 @@ func (s *state) deploy(r *record) (outcome, []change) {
 		return outcome{verdict: applied}, nil
 	}
 	// Only the queue names change. Every queue keeps its topic, its consumer and the state of its messages.
-	renamed := record{Deployment: r.Deployment, Protocol: s.level}
+	renamed := record{Deployment: r.Deployment, Account: s.account, Protocol: s.level}
 	add := func(list *[]storedQueue, f orphaned) {
 		if name, ok := to.nameOf(&f.Queue); ok {
 			q := stored(f.entry)

@@ -92,6 +92,8 @@ type record struct {
 	// settings record changes them.
 	Deployment *Deployment `json:"deployment,omitempty"`
 	Replaces   *Deployment `json:"replaces,omitempty"`
+	// Account, in settings and snapshot records, is the account in the gateways' ARNs. It may be absent.
+	Account string `json:"account,omitempty"`
 	// Protocol, in settings and snapshot records, is the format level that a gateway needs to use the catalog log, or 0
 	// for any. Consumer and DefaultConsumer are set only in the stored form of such a record; see record.storedForm.
 	Protocol        format.Level `json:"protocol,omitempty"`

@@ -12,7 +12,7 @@ import (
 // may be written. The linter checks that each kind of record has a case. No level permits an unknown kind.
 //
 // Only the record that introduces a feature needs that feature's level. Snapshots and progress records repeat what is
-// already stored.
+// already stored. Account needs no level, because it may be lost.
 func (r *record) level() format.Level {
 	switch r.Op {
 	case opCreate:

@@ -52,7 +52,7 @@ func TestStoredFieldsHaveALevel(t *testing.T) {
 	for stored, known := range map[reflect.Type]string{
 		reflect.TypeFor[record](): "v op name incarnation time fifo topic_created bound set remove own_journal flat_journal id_salt " +
 			"expired_before retention_raised changefeed final_expiry announced scope left recall tags sns stage cut shard after deployment replaces " +
-			"protocol consumer default_consumer task upto snapshot part parts queues deleting forgotten tasks",
+			"account protocol consumer default_consumer task upto snapshot part parts queues deleting forgotten tasks",
 		reflect.TypeFor[snsFacts]():   "topic consumer owner parent start stage cut blocks retiring",
 		reflect.TypeFor[taskRecord](): "id destination confined rate started to_move status moved reason owner was replay cursor plan",
 		reflect.TypeFor[Deployment](): "queue_root consumer",

@@ -21,6 +21,8 @@ type state struct {
 	deployment     *Deployment
 	names, assumed names
 	misread        bool
+	// account is the recorded account, or "".
+	account string
 	// level is the format level that a gateway needs to use the catalog log, or 0 for any.
 	level format.Level
 	// alias is a queue name from the catalog log that ends in "@<default consumer>", if there is one. Gateways omit
@@ -320,6 +322,7 @@ func (s *state) restore(r *record) []change {
 	old := s.queues
 	s.alias = ""
 	s.level = r.Protocol
+	s.account = r.Account
 	s.queues = make(map[string]entry, len(r.Queues))
 	s.deleting = make(map[string]entry, len(r.Deleting))
 	s.orphaned = make(map[uint64]orphaned, len(r.Orphaned))
@@ -384,7 +387,10 @@ func (s *state) restore(r *record) []change {
 
 // snapshot returns a record that restores this state, which is the state at offset upto.
 func (s *state) snapshot(upto int64) record {
-	r := record{Op: opSnapshot, Upto: upto, Deployment: s.deployment, Protocol: s.level, Queues: make([]storedQueue, 0, len(s.queues)), Tasks: s.storedTasks()}
+	r := record{
+		Op: opSnapshot, Upto: upto, Deployment: s.deployment, Account: s.account, Protocol: s.level,
+		Queues: make([]storedQueue, 0, len(s.queues)), Tasks: s.storedTasks(),
+	}
 	for _, name := range slices.Concat(s.sorted, s.sns) {
 		r.Queues = append(r.Queues, stored(s.queues[name]))
 	}
