@@ -54,9 +54,6 @@ func checkCluster(ctx context.Context, cfg config.Config, out io.Writer, warn fu
 	if _, wrong := errors.AsType[*catalog.SettingsError](unread); wrong {
 		return catalogError(unread)
 	}
-	if _, wrong := errors.AsType[*config.Error](unread); wrong {
-		return unread
-	}
 
 	p := &probe{conn: conn, dir: path.Join(conn.Database(), cfg.StateRoot, "check-"+strconv.FormatUint(rand.Uint64(), 36))}
 	failed := p.run(ctx)
@@ -97,7 +94,7 @@ func checkRecorded(ctx context.Context, cfg config.Config, conn *ydb.Conn, warn 
 	var wrongAccount error
 	err = catalog.Inspect(ctx, options, func(stored *catalog.Catalog) {
 		reviewDeclarations(ctx, cfg, stored, warn)
-		wrongAccount = checkStoredPolicies(cfg, stored)
+		wrongAccount = checkAccount(cfg, stored)
 	})
 	return cmp.Or(err, wrongAccount)
 }

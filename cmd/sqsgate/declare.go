@@ -12,7 +12,6 @@ import (
 	"sqsgate/config"
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/retry"
 )
@@ -58,46 +57,38 @@ func reviewDeclarations(ctx context.Context, cfg config.Config, stored *catalog.
 	}
 }
 
-// checkStoredPolicies rejects an account under which a Deny in the loaded catalog would not apply.
-// The declarations must be valid.
-func checkStoredPolicies(cfg config.Config, stored *catalog.Catalog) error {
+// checkAccount rejects a change of the account that could lift a Deny. The declarations must be valid.
+func checkAccount(cfg config.Config, stored *catalog.Catalog) error {
 	queues, _ := declarations(cfg)
 	options := reviewOptions(cfg)
 	options.Catalog = stored
-	if err := gateway.CheckStoredPolicies(options, queues, cfg.SNSTopics); err != nil {
-		const remedy = "restore --account, or start with --auth-policies audit and correct the policy"
-		return &config.Error{Key: "account", Value: cfg.Account, Err: fmt.Errorf("%w; %s", err, remedy)}
+	if err := gateway.CheckAccount(options, queues, cfg.SNSTopics); err != nil {
+		const remedy = "restore --account, or change it by starting once with --auth-policies audit, and correct the policies before you enforce them again"
+		return &catalog.SettingsError{Setting: "account", Value: cfg.Account, Err: fmt.Errorf("%w; %s", err, remedy)}
 	}
 	return nil
 }
 
-// checkAccount runs checkStoredPolicies as soon as the catalog is loaded. If that is yet to happen, the check continues
-// in the background until stop is called, and its error ends the process.
-func (p *gatewayProcess) checkAccount() (stop func(), err error) {
-	if p.catalog.Ready() == nil {
-		return func() {}, checkStoredPolicies(p.cfg, p.catalog)
+// admit runs once the catalog's log has been read, and before any queue is served.
+func (p *gatewayProcess) admit(ctx context.Context) error {
+	if err := checkAccount(p.cfg, p.catalog); err != nil {
+		return err
 	}
-
-	return inBackground(func(ctx context.Context) {
-		if p.catalog.Await(ctx) != nil {
-			return
-		}
-		if err := checkStoredPolicies(p.cfg, p.catalog); err != nil {
-			p.failed <- err
-		}
-	}), nil
+	if err := p.markStore(ctx); err != nil {
+		return err
+	}
+	if err := p.catalog.RecordAccount(p.cfg.Account); err != nil {
+		p.log.Warn("cannot record the account; the next start tries again", slog.Any("error", err))
+	}
+	return nil
 }
 
 // reviewOptions returns the options on which the checks of declarations and policies depend.
 func reviewOptions(cfg config.Config) gateway.Options {
-	o := gateway.Options{
+	return gateway.Options{
 		Policies: cfg.Auth.Policies, ConditionKeys: cfg.Auth.ConditionKeys,
 		Region: cfg.Region, Account: cfg.Account, StrictARNs: cfg.StrictARNs, DefaultConsumer: cfg.Consumer,
 	}
-	if cfg.Auth.Mode == config.AuthSigV4 {
-		o.Auth = new(sigv4.Verifier) // The checks only need to know that there are keys.
-	}
-	return o
 }
 
 // declarationError converts an invalid declaration to a *config.Error. It returns nil for other

@@ -1,8 +1,7 @@
 package policy
 
 import (
-	"cmp"
-	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -20,40 +19,28 @@ func (p *Policy) OfOtherAccounts(account string) (names []string) {
 	return names
 }
 
-// CloseForeignDenials makes each Deny that was written for another account deny every caller, because it would
-// otherwise protect nothing. It returns an error that describes the first one. The Policy must not be in use yet.
-func (p *Policy) CloseForeignDenials(account string) (err error) {
+// DenialNaming returns the name of the first Deny that has an account anywhere in its text, or "".
+func (p *Policy) DenialNaming(account string) string {
+	word := regexp.MustCompile(`\b` + regexp.QuoteMeta(account) + `\b`)
 	for i := range p.Statements {
-		s := &p.Statements[i]
-		other := s.writtenFor(account)
-		if !s.Deny || other == account {
-			continue
+		if s := &p.Statements[i]; s.Deny && word.Match(s.text) {
+			return s.Name
 		}
-
-		err = cmp.Or(err, fmt.Errorf("the Deny in %s is for the account %s, but the server's account is %s", s.Name, other, account))
-		s.invalidate()
-		s.sparesServices = true
 	}
-	return err
-}
-
-// writtenFor returns the account for which the statement was written. That is own, unless Resource names only other
-// accounts, or names none and the rest of the statement names only others.
-func (s *Statement) writtenFor(own string) string {
-	named := s.resourceAccounts
-	if named == nil {
-		named = slices.Concat(s.accounts...)
-	}
-	if len(named) == 0 || slices.Contains(named, own) {
-		return own
-	}
-	return named[0]
+	return ""
 }
 
 // noteAccounts records the AWS account IDs in a list of principals, resources or condition values, for Policy.OfOtherAccounts.
 func (sc *statementCompiler) noteAccounts(values []string) {
 	if accounts := accountsIn(values); len(accounts) > 0 {
 		sc.accounts = append(sc.accounts, accounts)
+	}
+}
+
+// noteExcepted records the AWS account IDs in a list of values to which the statement does not apply.
+func (sc *statementCompiler) noteExcepted(values []string) {
+	if accounts := accountsIn(values); len(accounts) > 0 {
+		sc.excepted = append(sc.excepted, accounts)
 	}
 }
 

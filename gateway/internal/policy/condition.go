@@ -71,6 +71,9 @@ func (sc *statementCompiler) newCondition(operator, key string, values []json.Ra
 	}
 	if holdsAccount(c.key) {
 		sc.noteAccounts(wanted)
+		if negated {
+			sc.noteExcepted(wanted)
+		}
 	}
 	c.needsAddress = slices.ContainsFunc(keys, func(key string) bool { return strings.EqualFold(key, "aws:SourceIp") })
 	sc.keys = append(sc.keys, keys...)

@@ -78,13 +78,12 @@ func TestInvalidDenyIsRejectedOrFailsClosedForCallers(t *testing.T) {
 	t.Parallel()
 	deny := teststack.Statement("Deny", teststack.GuestPrincipal, "*")
 	for name, policy := range map[string]string{
-		"operator":      teststack.Policy(teststack.Statement("Deny", teststack.AnyPrincipal, "*", onCondition("DateAfter", "aws:CurrentTime", "2000"))),
-		"element":       teststack.Policy(teststack.Statement("Deny", teststack.GuestPrincipal, "*", `"Id":"a"`)),
-		"effect":        teststack.Policy(teststack.Statement("deny", teststack.GuestPrincipal, "*")),
-		"wildcard":      teststack.Policy(teststack.Statement("Deny", teststack.AnyPrincipal, "*", onCondition("ArnNotLike", "aws:SourceArn", "arn:aws:sns:*"))),
-		"repeated":      `{"Statement":` + deny + `,"Statement":` + teststack.Statement("Allow", teststack.AnyPrincipal, "*") + `}`,
-		"unreadable":    `{"Version":1,"Statement":` + deny + `}`,
-		"other account": teststack.Policy(teststack.Statement("Deny", `{"AWS":"arn:aws:iam::111122223333:user/SHOP"}`, "*")),
+		"operator":   teststack.Policy(teststack.Statement("Deny", teststack.AnyPrincipal, "*", onCondition("DateAfter", "aws:CurrentTime", "2000"))),
+		"element":    teststack.Policy(teststack.Statement("Deny", teststack.GuestPrincipal, "*", `"Id":"a"`)),
+		"effect":     teststack.Policy(teststack.Statement("deny", teststack.GuestPrincipal, "*")),
+		"wildcard":   teststack.Policy(teststack.Statement("Deny", teststack.AnyPrincipal, "*", onCondition("ArnNotLike", "aws:SourceArn", "arn:aws:sns:*"))),
+		"repeated":   `{"Statement":` + deny + `,"Statement":` + teststack.Statement("Allow", teststack.AnyPrincipal, "*") + `}`,
+		"unreadable": `{"Version":1,"Statement":` + deny + `}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -106,6 +105,10 @@ func TestInvalidDenyIsRejectedOrFailsClosedForCallers(t *testing.T) {
 	}
 }
 
+func denyIf(operator, key, value string) []string {
+	return []string{teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:SendMessage", onCondition(operator, key, value))}
+}
+
 func TestOnlyAMatchingDenyStopsADelivery(t *testing.T) {
 	t.Parallel()
 	unlessFrom := func(topic string) []string {
@@ -121,6 +124,15 @@ func TestOnlyAMatchingDenyStopsADelivery(t *testing.T) {
 		"no-callers":  {[]string{teststack.Statement("Deny", `{"AWS":"000000000000"}`, "sqs:SendMessage")}, 1},
 		"this-topic":  {unlessFrom("news"), 1},
 		"other-topic": {unlessFrom("other"), 0},
+
+		"service":      {[]string{teststack.Statement("Deny", `{"Service":"sns.amazonaws.com","AWS":"111122223333"}`, "*")}, 0},
+		"named-topic":  {denyIf("ArnEquals", "aws:SourceArn", teststack.TopicARNPrefix+"news"), 0},
+		"own-account":  {denyIf("StringEquals", "aws:SourceAccount", "000000000000"), 0},
+		"unknown-key":  {denyIf("StringNotEqualsIfExists", "aws:SourceOrgID", "o-abc"), 1},
+		"null-key":     {denyIf("Null", "aws:SourceOrgPaths", "true"), 1},
+		"aws-account":  {denyIf("StringNotEquals", "aws:SourceAccount", "111122223333"), 1},
+		"aws-topic":    {denyIf("ArnNotEquals", "aws:SourceArn", "arn:aws:sns:us-east-1:111122223333:news"), 1},
+		"aws-resource": {[]string{teststack.Statement("Deny", teststack.AnyPrincipal, "*", `"NotResource":"arn:aws:sqs:us-east-1:111122223333:q"`)}, 1},
 	}
 	teststack.Run(t, teststack.WithPolicies(t, "deny"), func(t *testing.T, s *teststack.Stack) {
 		topic := s.CreateSNSTopic("news", nil)
@@ -157,62 +169,113 @@ func TestDeniedSenderCannotGoThroughItsOwnTopic(t *testing.T) {
 	})
 }
 
-// A confined task returns no messages to a queue that has stopped using the dead-letter queue.
-func TestMoveTaskIsConfinedOnlyIfADenyConcernsItsCaller(t *testing.T) {
+func TestUndecidableDenySparesDeliveriesOnlyInTheModeDeny(t *testing.T) {
 	t.Parallel()
-	for principal, want := range map[string]bool{shopUser: false, `{"AWS":"arn:aws:iam::000000000000:user/ADMIN"}`: true} {
-		teststack.Run(t, teststack.WithPolicies(t, "deny"), func(t *testing.T, s *teststack.Stack) {
-			s.StoreQueue("dead")
-			s.StoreQueue("payroll", teststack.Statement("Deny", principal, "sqs:SendMessage"))
-			s.WantAs("ADMIN", "CreateQueue", object{"QueueName": "jobs", "Attributes": teststack.RedriveTo("dead")}, "200")
-			s.WantAs("ADMIN", "StartMessageMoveTask", object{"SourceArn": teststack.QueueARNPrefix + "dead"}, "200")
-			if got := s.Catalog.Tasks("dead")[0].Confined; got != want {
-				t.Errorf("with a Deny for %s, Confined is %t, want %t", principal, got, want)
+	for _, c := range []struct {
+		mode      string
+		keys      []string
+		delivered int64
+	}{{"deny", nil, 1}, {"deny", []string{"aws:SourceOrgID=o-other"}, 0}, {"enforce", nil, 0}} {
+		p := teststack.WithPolicies(t, c.mode, func(o *gateway.Options) { o.ConditionKeys = c.keys })
+		teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
+			topic := s.CreateSNSTopic("news", nil)
+			s.StoreQueue("shop", append(denyIf("StringNotEquals", "aws:SourceOrgID", "o-abc"), teststack.GrantToTopic("news"))...)
+			s.SubscribeRaw(topic, "shop")
+			s.Publish(topic, "m")
+			testcheck.Elapse(time.Minute)
+			s.WantDeliveries("news", "shop", c.delivered, 0, 0, 1-c.delivered)
+			s.WantAs("SHOP", "SendMessage", teststack.SendParams("shop"), "403 explicit deny")
+
+			s.Server.LogWarnings(t.Context())
+			if got := p.Log.Lines("level=WARN", "stops no SNS delivery"); int64(len(got)) != c.delivered {
+				t.Errorf("%+v: got the warnings %q, want %d", c, got, c.delivered)
 			}
 		})
 	}
 }
 
-func TestStoredDenyOfAnotherAccountIsAnError(t *testing.T) {
+// A confined task returns no messages to a queue that has stopped using the dead-letter queue.
+func TestMoveTaskIsConfinedOnlyIfAMessageCameFromADenyingQueue(t *testing.T) {
 	t.Parallel()
-	const (
-		otherUser = `{"AWS":"arn:aws:iam::111122223333:user/SHOP"}`
-		otherARN  = `"Resource":"arn:aws:sqs:us-east-1:111122223333:shop"`
-	)
-	for statement, foreign := range map[string]bool{
-		teststack.Statement("Deny", teststack.AnyPrincipal, "*", otherARN):                                                            true,
-		teststack.Statement("Deny", shopUser, "*", otherARN):                                                                          true,
-		teststack.Statement("Deny", otherUser, "*", `"Resource":"*"`):                                                                 true,
-		teststack.Statement("Deny", teststack.AnyPrincipal, "*", onCondition("StringEquals", "aws:PrincipalAccount", "111122223333")): true,
-		teststack.Statement("Deny", otherUser, "*", `"Resource":"`+teststack.QueueARNPrefix+`shop"`):                                  false,
-		teststack.Statement("Deny", `{"AWS":["111122223333","arn:aws:iam::000000000000:user/GUEST"]}`, "*"):                           false,
-		teststack.Statement("Allow", otherUser, "*", otherARN):                                                                        false,
+	admin := teststack.Statement("Deny", `{"AWS":"arn:aws:iam::000000000000:user/ADMIN"}`, "sqs:SendMessage")
+	onlySNS := denyIf("ArnNotEquals", "aws:SourceArn", teststack.TopicARNPrefix+"news")[0]
+	for _, c := range []struct {
+		queue, statement string
+		want             bool
+	}{
+		{"unrelated", admin, false},
+		{"unrelated", onlySNS, false},
+		{"former", teststack.Statement("Deny", shopUser, "sqs:SendMessage"), false},
+		{"former", admin, true},
+		{"former", onlySNS, true},
+		{"former@audit", admin, true},
+	} {
+		teststack.Run(t, teststack.WithPolicies(t, "deny"), func(t *testing.T, s *teststack.Stack) {
+			s.StoreQueue("dead")
+			redrive := object{"RedrivePolicy": `{"deadLetterTargetArn":"` + teststack.QueueARNPrefix + `dead","maxReceiveCount":1}`}
+			for _, name := range []string{"jobs", "former"} {
+				s.WantAs("ADMIN", "CreateQueue", queueWith(name, redrive), "200")
+				s.WantAs("ADMIN", "SendMessage", teststack.SendParams(name), "200")
+				for range 2 {
+					s.WantAs("ADMIN", "ReceiveMessage", object{"QueueUrl": name, "VisibilityTimeout": 1, "WaitTimeSeconds": 1}, "200")
+					testcheck.Elapse(5 * time.Second)
+				}
+			}
+			s.WantAs("ADMIN", "SetQueueAttributes", teststack.SetAttributesParams("former", object{"RedrivePolicy": ""}), "200")
+			s.WantAs("ADMIN", "CreateQueue", object{"QueueName": c.queue}, "200")
+			s.WantAs("ADMIN", "SetQueueAttributes", teststack.SetAttributesParams(c.queue, object{"Policy": teststack.Policy(c.statement)}), "200")
+
+			s.WantAs("ADMIN", "StartMessageMoveTask", object{"SourceArn": teststack.QueueARNPrefix + "dead"}, "200")
+			if got := s.Catalog.Tasks("dead")[0]; got.Confined != c.want || got.ToMove != 2 {
+				t.Errorf("%+v: the task has Confined=%t and %d messages, want 2", c, got.Confined, got.ToMove)
+			}
+		})
+	}
+}
+
+func TestOnlyADenyOfTheRecordedAccountPreventsItsChange(t *testing.T) {
+	t.Parallel()
+	const former, otherUser = "111122223333", `"arn:aws:iam::111122223333:user/SHOP"`
+	for statement, names := range map[string]bool{
+		teststack.Statement("Deny", teststack.AnyPrincipal, "*", `"Resource":"arn:aws:sqs:*111122223333:shop"`): true,
+		teststack.Statement("Deny", `{"AWS":[`+otherUser+`,"arn:aws:iam::000000000000:user/GUEST"]}`, "*"):      true,
+		denyIf("StringEquals", "aws:PrincipalAccount", former)[0]:                                               true,
+		teststack.Statement("Deny", `{"AWS":"444455556666"}`, "*"):                                              false,
+		teststack.Statement("Allow", `{"AWS":`+otherUser+`}`, "*"):                                              false,
 	} {
 		for _, mode := range []string{"off", "audit", "deny", "enforce"} {
 			var options gateway.Options
 			teststack.Run(t, teststack.WithPolicies(t, mode, func(o *gateway.Options) { options = *o }), func(t *testing.T, s *teststack.Stack) {
-				wantError := foreign && (mode == "deny" || mode == "enforce")
 				attributes := teststack.Attributes{"Policy": teststack.Policy(statement)}
 				replacing := teststack.Attributes{"Policy": ""}
-				check := func(o gateway.Options, queue, topic teststack.Attributes, want string) {
+				check := func(queue, topic teststack.Attributes, want string) {
 					t.Helper()
-					err := gateway.CheckStoredPolicies(o, []gateway.Declaration{{Name: "shop", Attributes: queue}}, []declared.Topic{{Name: "news", Attributes: topic}})
-					if fails := wantError && want != ""; (err != nil) != fails || (fails && !strings.Contains(err.Error(), want)) {
+					err := gateway.CheckAccount(options, []gateway.Declaration{{Name: "shop", Attributes: queue}}, []declared.Topic{{Name: "news", Attributes: topic}})
+					fails := names && (mode == "deny" || mode == "enforce") && want != ""
+					if (err != nil) != fails || (fails && !strings.Contains(err.Error(), want)) {
 						t.Errorf("%s, %s: got %v, want the error %q: %t", mode, statement, err, want, fails)
 					}
 				}
+				record := func(account string) {
+					testcheck.Must(t, s.Catalog.RecordAccount(account))
+					testcheck.Elapse(time.Second)
+				}
 
-				s.StoreQueue("shop", statement)
+				s.WantAs("ADMIN", "CreateQueue", object{"QueueName": "shop", "Attributes": attributes}, "200")
+				s.WantAs("SHOP", "SendMessage", teststack.SendParams("shop"), "200")
 				s.CreateSNSTopic("news", attributes)
-				check(options, nil, replacing, "queue shop")
-				check(options, replacing, nil, "SNS topic news")
-				check(options, replacing, replacing, "")
-				options.Auth = nil
-				check(options, nil, nil, "")
+				check(nil, nil, "")
 
-				// The server accepts exactly the policies with which it starts again.
-				status := map[bool]string{true: "400 is for the account 111122223333", false: "200"}[wantError]
-				s.WantAs("ADMIN", "CreateQueue", object{"QueueName": "new", "Attributes": attributes}, status)
+				record(former)
+				check(nil, replacing, "queue shop")
+				check(replacing, nil, "SNS topic news")
+				check(replacing, replacing, "")
+
+				s.WantAs("ADMIN", "DeleteQueue", object{"QueueUrl": "shop"}, "200")
+				check(attributes, replacing, "queue shop")
+
+				options.Account = former
+				check(attributes, nil, "")
 			})
 		}
 	}
