@@ -67,10 +67,12 @@ func (s *Server) originsOf(ctx context.Context, q *broker.Queue) (names map[stri
 			source := m.DeadLetterSource // a name, or an ARN that the server would not accept from a client
 			names[source[strings.LastIndexByte(source, ':')+1:]] = true
 		}
-		if cursor = page.Cursor; len(cursor) == 0 {
+		cursor = page.Cursor
+		if len(cursor) == 0 {
 			return names, true
 		}
-		if scanned += page.Scanned; scanned >= originSearchMessages {
+		scanned += page.Scanned
+		if scanned >= originSearchMessages {
 			break
 		}
 	}

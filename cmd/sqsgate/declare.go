@@ -77,8 +77,8 @@ func (p *gatewayProcess) admit(ctx context.Context) error {
 	if err := p.markStore(ctx); err != nil {
 		return err
 	}
-	if err := p.catalog.RecordAccount(p.cfg.Account); err != nil {
-		p.log.Warn("cannot record the account; the next start tries again", slog.Any("error", err))
+	if err := p.catalog.RecordAccount(ctx, p.cfg.Account); err != nil {
+		p.log.Warn("the account is not recorded yet, so the next start may see the former one", slog.Any("error", err))
 	}
 	return nil
 }

@@ -1,5 +1,13 @@
 package catalog
 
+import (
+	"context"
+	"time"
+)
+
+// accountWait bounds the wait for the record of a changed account.
+const accountWait = 3 * time.Second
+
 // Account returns the account that RecordAccount has stored last, or "" if the catalog log has none.
 func (c *Catalog) Account() string {
 	c.mu.RLock()
@@ -10,10 +18,12 @@ func (c *Catalog) Account() string {
 // RecordAccount stores the account in the gateway's ARNs, unless the log has it. It needs Options.RecordSettings, and
 // may be called from Options.Admitting onward.
 //
-// It only queues the record, so a database that accepts no writes does not delay it. The record precedes this gateway's
-// later changes, such as a policy that names the account.
-func (c *Catalog) RecordAccount(account string) error {
-	if c.Account() == account {
+// The record precedes this gateway's later changes, such as a policy that names the account. RecordAccount waits for it
+// only if it replaces another account, and only briefly, because the database may accept no writes. After an error from
+// that wait, the record stays queued.
+func (c *Catalog) RecordAccount(ctx context.Context, account string) error {
+	recorded := c.Account()
+	if recorded == account {
 		return nil
 	}
 
@@ -21,9 +31,21 @@ func (c *Catalog) RecordAccount(account string) error {
 	if err != nil {
 		return err
 	}
-	seq, _, err := c.enqueue(data)
-	if err == nil {
-		c.appender.Complete(seq, outcome{}) // nothing waits for the record, but it stays queued
+	seq, result, err := c.enqueue(data)
+	if err != nil {
+		return err
 	}
-	return err
+	defer c.appender.Complete(seq, outcome{}) // ends the wait, but leaves the record queued
+	if recorded == "" {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, accountWait)
+	defer cancel()
+	select {
+	case <-result:
+		return nil
+	case <-ctx.Done():
+		return unavailable(ctx.Err())
+	}
 }

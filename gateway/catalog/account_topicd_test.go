@@ -14,7 +14,7 @@ func TestAccountIsRecordedOnceAndSurvivesSnapshotsAndNewSettings(t *testing.T) {
 		recording := func(o *catalog.Options) { o.RecordSettings, o.SnapshotAfter = true, 1 }
 		c, stop := s.gateway(recording)
 		for _, account := range []string{"111122223333", "444455556666"} {
-			testcheck.Must(t, c.RecordAccount(account))
+			testcheck.Must(t, c.RecordAccount(t.Context(), account))
 			s.create(c, "q"+account)
 			testcheck.Elapse(time.Minute)
 			stop()
@@ -25,7 +25,7 @@ func TestAccountIsRecordedOnceAndSurvivesSnapshotsAndNewSettings(t *testing.T) {
 			if got := c.Account(); got != account {
 				t.Fatalf("after a restart, the account is %q, want %q", got, account)
 			}
-			testcheck.Must(t, c.RecordAccount(account))
+			testcheck.Must(t, c.RecordAccount(t.Context(), account))
 			testcheck.Elapse(time.Minute)
 			if got := s.logEnd() - before; got != 0 {
 				t.Errorf("an unchanged account cost %d records, want none", got)
@@ -50,7 +50,7 @@ func TestAccountDoesNotWaitForAFullDatabase(t *testing.T) {
 		c := s.admitted("@a")
 
 		start := time.Now()
-		testcheck.Must(t, c.RecordAccount("111122223333"))
+		testcheck.Must(t, c.RecordAccount(t.Context(), "111122223333"))
 		if waited := time.Since(start); waited != 0 {
 			t.Errorf("RecordAccount waited %v, want no wait", waited)
 		}
@@ -61,6 +61,17 @@ func TestAccountDoesNotWaitForAFullDatabase(t *testing.T) {
 		testcheck.Sleep(time.Minute)
 		if got := c.Account(); got != "111122223333" {
 			t.Errorf("once there is space, the account is %q, want 111122223333", got)
+		}
+
+		testcheck.Must(t, c.RecordAccount(t.Context(), "444455556666"))
+		if got := c.Account(); got != "444455556666" {
+			t.Errorf("right after a change, the account is %q, want 444455556666", got)
+		}
+
+		defer s.control.FillDatabase()()
+		start = time.Now()
+		if err := c.RecordAccount(t.Context(), "111122223333"); err == nil || time.Since(start) > 5*time.Second {
+			t.Errorf("a change in a full database returned %v after %v, want a quick error", err, time.Since(start))
 		}
 	})
 }

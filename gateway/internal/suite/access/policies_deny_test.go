@@ -257,7 +257,7 @@ func TestOnlyADenyOfTheRecordedAccountPreventsItsChange(t *testing.T) {
 					}
 				}
 				record := func(account string) {
-					testcheck.Must(t, s.Catalog.RecordAccount(account))
+					testcheck.Must(t, s.Catalog.RecordAccount(t.Context(), account))
 					testcheck.Elapse(time.Second)
 				}
 
