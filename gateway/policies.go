@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"cmp"
 	"log/slog"
 	"maps"
 	"sync"
@@ -60,17 +59,9 @@ func (p *policies) compile(service, text string) (*policy.Policy, error) {
 	compiled, defect := policy.CompileWith(service, text, p.canonicalARN)
 	if p.opts.Policies == policiesDeny {
 		compiled, defect = compiled.OnlyDenials()
-	}
-	if p.rejectsForeignDenials() {
-		defect = cmp.Or(compiled.CloseForeignDenials(p.opts.Account), defect)
+		compiled.SpareUndecidable(p.opts.Account, p.constants)
 	}
 	return compiled, defect
-}
-
-// rejectsForeignDenials reports whether a Deny for another account is a defect. Without access keys, it protects nothing
-// in any case.
-func (p *policies) rejectsForeignDenials() bool {
-	return p.opts.Auth != nil && p.opts.enforcesPolicies()
 }
 
 // policyFor returns the compiled policy of the queue or SNS topic q. It also fills in the resource, its tags and the

@@ -44,11 +44,12 @@ type Statement struct {
 	keys                                 []string   // condition keys in its conditions and variables, as written
 	identities                           []string   // the AWS principals without wildcards, as canonical ARNs
 	accounts                             [][]string // account IDs, one list for each element or condition that names any
-	resourceAccounts                     []string   // account IDs in Resource; nil if one of its values may match every account
+	excepted                             [][]string // the lists of accounts that come from NotResource or a negated condition
 
-	writtenAsDeny  bool  // unlike Deny, it is not set just because the Effect is invalid
-	defect         error // why the statement cannot be evaluated as written
-	sparesServices bool  // the statement applies only to callers
+	text           []byte // as written
+	writtenAsDeny  bool   // unlike Deny, it is not set just because the Effect is invalid
+	defect         error  // why the statement cannot be evaluated as written
+	sparesServices bool   // the statement applies only to callers
 }
 
 // Compile compiles the policy of a resource of a service, "sqs" or "sns". The error describes the first defect,
@@ -77,6 +78,7 @@ func CompileWith(service, text string, canonical func(string) string) (*Policy, 
 		s := &p.Statements[i]
 		c := statementCompiler{Statement: s, service: service, variables: d.Version == Version2012, canonical: canonical}
 		sid, defect := c.compile(raw)
+		s.text = raw
 		s.defect = cmp.Or(documentDefect, defect)
 		if s.defect == nil && c.ambiguity != "" {
 			s.defect = AmbiguityError(c.ambiguity)

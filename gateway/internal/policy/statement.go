@@ -165,8 +165,7 @@ func (sc *statementCompiler) addActions(actions []string) (err error) {
 func (sc *statementCompiler) addResources(resources []string) {
 	if sc.notResource { // Policy.Inapplicable already reports a Resource of another account.
 		sc.noteAccounts(resources)
-	} else {
-		sc.resourceAccounts = accountsIn(resources)
+		sc.noteExcepted(resources)
 	}
 	for _, resource := range resources {
 		before, _, hasVariable := strings.Cut(resource, "${")
