@@ -43,7 +43,7 @@ func TestMessagesAndReplayAtEveryGateway(t *testing.T) {
 	}
 	receive(1)
 	for i, step := range [][2]string{
-		{"messages delete q.fifo --all", "Selected 3 messages, with 1 in flight.\nThe whole selection can be replayed until"},
+		{"messages delete q.fifo --all", "Selected 3 messages, with 1 in flight.\nSkipping 1 of the 3 messages: in flight.\nThe whole selection can be replayed until"},
 		{"messages delete q.fifo --all", "sqsgate: nothing was changed"},
 		{"messages delete q.fifo --contains poison --yes", "Deleted 0 messages.\nSkipped 1 message: in flight."},
 		{"messages release q.fifo --group g --state in_flight --yes", "Released 1 message."},

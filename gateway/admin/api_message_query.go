@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"math"
 	"net/url"
 	"strconv"
@@ -28,7 +29,8 @@ func ParseMessageQuery(values url.Values, now time.Time) (MessageQuery, error) {
 		Offset: p.integer("offset", 0, math.MaxInt64),
 		Limit:  int(p.integer("limit", 1, MaxMessageLimit)), BodyLimit: int(p.integer("body_limit", 1, MaxBodyLimit)),
 		Selection: Selection{
-			Contains: values.Get("contains"), Filter: values.Get("filter"), ID: values.Get("id"),
+			Contains: values.Get("contains"), Filter: values.Get("filter"),
+			ID: cmp.Or(strings.TrimSpace(values.Get("id")), values.Get("id")), // A blank ID must not select every message.
 		},
 	}
 	q.Since, _ = p.period("since", now)
@@ -144,13 +146,18 @@ func (p *parser) period(name string, now time.Time) (first, last int64) {
 	if text == "" {
 		return 0, 0
 	}
+	text = strings.TrimSpace(text)
+	zone := now.Location()
+	if bare, zoned := strings.CutSuffix(text, " UTC"); zoned { // as the previews print a time
+		text, zone = bare, time.UTC
+	}
 	if age, err := human.ParseDuration(text); err == nil && age >= 0 {
 		first = max(now.Add(-age).UnixMilli(), 1)
 		return first, first
 	}
 	const minutes = "2006-01-02T15:04"
 	for _, layout := range []string{time.RFC3339, minutes + ":05", minutes, time.DateOnly} {
-		start, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), now.Location())
+		start, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), zone)
 		if err != nil {
 			continue
 		}

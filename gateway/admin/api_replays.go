@@ -57,6 +57,15 @@ func (a *queueAPI) previewReplay(previewer ReplayPreviewer) func(context.Context
 			page.Warnings = append(page.Warnings, others...)
 		}
 
+		editor, edits := previewer.(Editor)
+		if edits && page.NextPageToken == "" && page.Total > 0 {
+			repeats, err := RepeatWarnings(ctx, editor, name, &request.MessageQuery)
+			if err != nil {
+				return nil, err
+			}
+			page.Warnings = append(page.Warnings, repeats...)
+		}
+
 		a.recordPeek(r, name, &request.MessageQuery, len(page.Sample))
 		return page, nil
 	})

@@ -1,11 +1,19 @@
 package admin
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"strconv"
+	"time"
 
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/internal/operator"
 )
+
+// ArrivalTimes explains the time range of a replay, which is easily taken for the time of the deletions.
+const ArrivalTimes = "The times select messages by their arrival in the queue, not by their deletion. " +
+	"To undo a worker's mistake, start early enough to include its backlog."
 
 // Position is the partition and offset of a message in its queue.
 type Position = operator.Position
@@ -31,10 +39,13 @@ var (
 
 // Preview summarizes the selected messages across all pages, so that the user can confirm a change.
 type Preview struct {
-	// Positions encodes the partitions and offsets of the selected messages, as one token per page. A Change touches
-	// only these messages.
+	// Positions encodes the partitions and offsets of the selected messages that are not skipped, as one token per
+	// page. A Change touches only these messages.
 	Positions       []string
 	Count, InFlight int64
+	// Skipped counts the messages that the action does not apply to. Exhausted counts those that a release would turn
+	// into dead letters, and Sourceless those that a redrive can move only to a named destination.
+	Skipped, Exhausted, Sourceless int64
 	// Unreplayable counts the messages that arrived before ReplayableSince. A replay cannot send them once they are
 	// deleted. The other messages can be replayed until ReplayableUntil, which is 0 if no message can be replayed.
 	Unreplayable                     int64
@@ -45,14 +56,28 @@ type Preview struct {
 	// redrive-warnings route.
 	Origins operator.Origins
 
-	bytes int
+	action MessageAction
+	queue  Queue
+	bytes  int
+}
+
+// NewPreview returns the empty preview of an action on a queue.
+func NewPreview(action MessageAction, queue *Queue) *Preview {
+	return &Preview{action: action, queue: *queue}
+}
+
+// ReplayPeriod returns for how long after its arrival a deleted message can be replayed, unless it expires first.
+// It returns 0 if the topic's retention period is not known.
+func (q *Queue) ReplayPeriod() time.Duration {
+	topic, _ := strconv.ParseInt(q.Attributes[api.AttrTopicRetention], 10, 64) // 0 if it is missing
+	return time.Duration(min(topic, api.QueueInt(q.Attributes, api.AttrRetention))) * time.Second
 }
 
 // Add includes the next page. It fails if the positions would take too much memory.
 func (p *Preview) Add(page *MessageList) error {
 	if page.ReplayableSince != 0 {
 		p.ReplayableSince = page.ReplayableSince
-		p.Retention = page.Time - page.ReplayableSince
+		p.Retention = cmp.Or(p.queue.ReplayPeriod().Milliseconds(), page.Time-page.ReplayableSince)
 	}
 	if len(page.Messages) == 0 {
 		return nil
@@ -64,23 +89,49 @@ func (p *Preview) Add(page *MessageList) error {
 	if p.bytes > maxPreviewBytes {
 		return errPreviewTooLarge
 	}
-	p.Positions = append(p.Positions, page.Positions)
 
 	if p.Origins == nil {
 		p.Origins = operator.Origins{}
 	}
+	var affected []Position
 	for i := range page.Messages {
-		p.Origins.Add(&page.Messages[i])
-		p.count(&page.Messages[i], page.Lifetime)
+		m := &page.Messages[i]
+		p.Count++
+		if m.State == MessageInFlight {
+			p.InFlight++
+		}
+		// A FIFO redrive must see a message in flight, or the rest of its group could overtake the message.
+		if p.action.Name != "" && !p.action.AppliesTo(m) && !p.IsUpperBound() {
+			p.Skipped++
+			continue
+		}
+		affected = append(affected, m.Position())
+		p.count(m, page.Lifetime)
+	}
+
+	switch len(affected) {
+	case 0:
+	case len(page.Messages):
+		p.Positions = append(p.Positions, page.Positions)
+	default:
+		all, err := ParsePositions(page.Positions)
+		if err != nil {
+			return fmt.Errorf("the gateway's list of messages is damaged: %w", err)
+		}
+		p.Positions = append(p.Positions, operator.NewPositions(all.Incarnation, affected).String())
 	}
 	return nil
 }
 
 func (p *Preview) count(m *Message, lifetime int64) {
-	p.Count++
-	if m.State == MessageInFlight {
-		p.InFlight++
+	p.Origins.Add(m)
+	if m.DeadLetterSource == "" {
+		p.Sourceless++
 	}
+	if policy := p.queue.DeadLetter; policy.TargetExists && m.ReceiveCount >= policy.MaxReceiveCount {
+		p.Exhausted++
+	}
+
 	until := m.Arrived + p.Retention
 	if lifetime > 0 {
 		until = min(until, m.Sent+lifetime)
@@ -93,12 +144,45 @@ func (p *Preview) count(m *Message, lifetime int64) {
 	}
 }
 
+// Affected returns the number of messages that the action changes.
+func (p *Preview) Affected() int64 { return p.Count - p.Skipped }
+
+// IsUpperBound reports whether the action can leave messages behind to keep the order of their FIFO groups.
+func (p *Preview) IsUpperBound() bool { return p.action.Moves && p.queue.FIFO }
+
+// Consequences returns the sentences that the user should read before confirming the action. The given function formats
+// milliseconds since 1970.
+func (p *Preview) Consequences(format func(int64) string) (sentences []string) {
+	add := func(applies bool, text string, args ...any) {
+		if applies {
+			sentences = append(sentences, fmt.Sprintf(text, args...))
+		}
+	}
+
+	release := p.action.Name == operator.Release
+	add(p.Skipped > 0 && !release, "Skipping %d of the %d messages: in flight.", p.Skipped, p.Count)
+	add(p.Skipped > 0 && release, "Skipping %d of the %d messages: no visibility timeout or delay to end.", p.Skipped, p.Count)
+	add(p.IsUpperBound(), "A message stays if it is in flight, or behind a message of its group that is in flight or skipped. "+
+		"In flight now: %d of the %d messages.", p.InFlight, p.Count)
+	add(p.action.Moves && p.Sourceless > 0, "Unless you choose a destination, %d of the %d messages will be skipped: %s.", p.Sourceless, p.Count, SkipNoSource)
+	add(p.action.Destructive && p.Affected() > 0, "%s", p.ReplayWarning(format))
+
+	exhausted := strconv.FormatInt(p.Exhausted, 10)
+	if p.Sourceless < p.Affected() { // The receive count of a dead letter includes the receives in its source queue.
+		exhausted = "Up to " + exhausted
+	}
+	policy := p.queue.DeadLetter
+	add(release && p.Exhausted > 0, "%s of the %d messages will become dead letters in %s at the next receive, because maxReceiveCount is %d.",
+		exhausted, p.Count, policy.Target, policy.MaxReceiveCount)
+	return sentences
+}
+
 // ReplayWarning returns a text that tells the user which of the messages cannot be replayed once they are deleted. It
 // returns "" if there are no messages. The given function formats milliseconds since 1970.
 func (p *Preview) ReplayWarning(format func(int64) string) string {
 	switch p.Unreplayable {
-	case p.Count:
-		if p.Count == 0 {
+	case p.Affected():
+		if p.Affected() == 0 {
 			return ""
 		}
 		return fmt.Sprintf("The selection arrived before %s, so it cannot be replayed afterwards.", format(p.ReplayableSince))
@@ -106,5 +190,5 @@ func (p *Preview) ReplayWarning(format func(int64) string) string {
 		return fmt.Sprintf("The whole selection can be replayed until %s.", format(p.ReplayableUntil))
 	}
 	return fmt.Sprintf("%d of the %d messages arrived before %s, and cannot be replayed afterwards. The rest can be replayed until %s.",
-		p.Unreplayable, p.Count, format(p.ReplayableSince), format(p.ReplayableUntil))
+		p.Unreplayable, p.Affected(), format(p.ReplayableSince), format(p.ReplayableUntil))
 }

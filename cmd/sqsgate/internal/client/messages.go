@@ -83,12 +83,19 @@ func (c *confirmedSelection) parse() error {
 	return nil
 }
 
+var errAllSkipped = errors.New("nothing was changed: every selected message was skipped")
+
 // sampleMessages and sampleBytes bound the sample that is shown before a change.
 const sampleMessages, sampleBytes = 5, 100
 
 // preview prints a sample of the selection, and counts it.
-func (c *editCommand) preview(ctx context.Context, streams Streams) (*admin.Preview, error) {
-	preview := new(admin.Preview)
+func (c *editCommand) preview(ctx context.Context, streams Streams, action admin.MessageAction) (*admin.Preview, error) {
+	queue := new(admin.Queue)
+	if err := c.fetch(ctx, "/api/queues/"+url.PathEscape(c.Queue), queue); err != nil {
+		return nil, err
+	}
+
+	preview := admin.NewPreview(action, queue)
 	shown := 0
 	w := &admin.Walk{Query: c.query, Limit: int64(c.Limit), Pin: true}
 	w.Query.BodyLimit = sampleBytes
@@ -157,11 +164,11 @@ func (c *moveCommand) Run(ctx context.Context, streams Streams, line *kong.Conte
 func (c *editCommand) edit(ctx context.Context, streams Streams, action admin.MessageAction, to string) error {
 	change := &admin.Change{Action: action.Name, To: to, All: c.All}
 	if c.asks(streams) {
-		preview, err := c.preview(ctx, streams)
+		preview, err := c.preview(ctx, streams, action)
 		if err == nil {
 			err = c.ask(ctx, streams, preview, action, to)
 		}
-		if err != nil || preview.Count == 0 {
+		if err != nil || preview.Affected() == 0 {
 			return err
 		}
 		change.Query = c.query
@@ -178,7 +185,7 @@ func (c *editCommand) edit(ctx context.Context, streams Streams, action admin.Me
 		printTally(streams, action, change.Tally)
 	}
 	if err == nil && change.Tally.SkippedAll() && !action.SkipsSucceed {
-		return errors.New("nothing was changed: every selected message was skipped")
+		return errAllSkipped
 	}
 	return err
 }
@@ -212,8 +219,17 @@ func (c *editCommand) ask(ctx context.Context, streams Streams, preview *admin.P
 	if preview.Count == 0 {
 		return nil
 	}
-	if action.Destructive {
-		_, _ = fmt.Fprintln(streams.Stdout, preview.ReplayWarning(formatMillis))
+	if to != "" {
+		preview.Sourceless = 0
+	}
+	for _, sentence := range preview.Consequences(formatMillis) {
+		_, _ = fmt.Fprintln(streams.Stdout, human.Line(sentence))
+	}
+	if preview.Affected() == 0 && action.SkipsSucceed {
+		return nil
+	}
+	if preview.Affected() == 0 {
+		return errAllSkipped
 	}
 	if action.Moves {
 		for _, warning := range c.redriveWarnings(ctx, preview, to) {
@@ -221,7 +237,11 @@ func (c *editCommand) ask(ctx context.Context, streams Streams, preview *admin.P
 		}
 	}
 
-	question := action.Verb() + " the selection"
+	count := messageCount(int(preview.Affected()))
+	if preview.IsUpperBound() {
+		count = "up to " + count
+	}
+	question := action.Verb() + " " + count
 	if to != "" {
 		question += " to " + human.Line(to)
 	}

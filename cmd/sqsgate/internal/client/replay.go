@@ -141,6 +141,9 @@ func (c *ReplayCommand) previewReplay(ctx context.Context, streams Streams) (las
 		if last == nil {
 			printLine(&out, "%s", describeReach(page))
 		}
+		if last == nil && c.Since+c.Until != "" {
+			printLine(&out, "%s", admin.ArrivalTimes)
+		}
 		last = page
 		for i := 0; i < len(page.Sample) && !c.Yes; i++ {
 			m := &page.Sample[i]
