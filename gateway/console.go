@@ -78,6 +78,16 @@ func (v consoleView) Publish(r *http.Request, record audit.Event, params url.Val
 	return outcome, err
 }
 
+func (v consoleView) SetSubscription(r *http.Request, record audit.Event, arn string, attributes map[string]string) error {
+	e := &event{start: v.server.opts.Now(), requestID: newRequestID(), format: wire.XML, action: record.Action, sns: true}
+	e.change = &sns.SetAttributeRequest{ARN: arn, Name: joinedKeys(attributes)}
+	c := &call{request: r, event: e, position: v.server.opts.Catalog.Position()}
+	if err := v.server.sns.updateSubscription(r.Context(), c, arn, attributes); err != nil {
+		return v.finish(record, e, snsFault(err, e.action), err)
+	}
+	return v.finish(record, e, wire.Fault{}, nil)
+}
+
 // runSQS runs an action from the route table, as serve does for a JSON request without an access key.
 func (v consoleView) runSQS(c *call, record audit.Event, params map[string]any) error {
 	s := v.server

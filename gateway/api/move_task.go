@@ -7,7 +7,8 @@ import (
 )
 
 const (
-	maxMoveRate  = 500
+	// MaxMoveRate is the highest MaxNumberOfMessagesPerSecond.
+	MaxMoveRate  = 500
 	maxTasksList = 10
 
 	sourceGoneText      = "The resource that you specified for the SourceArn parameter doesn't exist."
@@ -32,8 +33,8 @@ func CheckStartMoveTask(r *StartMoveTaskRequest) error {
 	if r.SourceARN == "" {
 		return Missing("SourceArn")
 	}
-	if r.Rate.Set && (r.Rate.Value < 1 || r.Rate.Value > maxMoveRate) {
-		return Errorf(InvalidParameterValue, "Value for parameter MaxNumberOfMessagesPerSecond is invalid. Reason: You must enter a number that's between 1 and %d.", maxMoveRate)
+	if r.Rate.Set && (r.Rate.Value < 1 || r.Rate.Value > MaxMoveRate) {
+		return Errorf(InvalidParameterValue, "Value for parameter MaxNumberOfMessagesPerSecond is invalid. Reason: You must enter a number that's between 1 and %d.", MaxMoveRate)
 	}
 	return nil
 }

@@ -35,12 +35,13 @@ type browser struct {
 	allowed []string // parts of the console errors that the test causes
 }
 
-func newBrowser(t *testing.T, base string) *browser {
+func newBrowser(t *testing.T, base string, more ...chromedp.ExecAllocatorOption) *browser {
 	t.Helper()
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.DisableGPU,
 		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-quic", true), chromedp.Flag("hide-scrollbars", true),
 		chromedp.Flag("no-proxy-server", true),
 		chromedp.Flag("host-resolver-rules", "MAP "+siteName+" 127.0.0.1, MAP "+serverName+" 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))
+	options = append(options, more...)
 	if path := os.Getenv("CHROMIUM"); path != "" {
 		options = append(options, chromedp.ExecPath(path))
 	}
@@ -147,7 +148,12 @@ func (b *browser) clicking(selector string) chromedp.Action[chromedp.Void] {
 func (b *browser) fill(form string, pairs ...string) {
 	b.t.Helper()
 	for i := 0; i < len(pairs); i += 2 {
-		run(b, chromedp.Evaluate[string](fmt.Sprintf(`document.querySelector(%s).value = %s`, quote(form+" [name="+pairs[i]+"]"), quote(pairs[i+1]))))
+		run(b, chromedp.Evaluate[string](fmt.Sprintf(`(() => {
+			const field = document.querySelector(%s);
+			field.value = %s;
+			field.dispatchEvent(new Event("input", {bubbles: true}));
+			return field.value;
+		})()`, quote(form+" [name="+pairs[i]+"]"), quote(pairs[i+1]))))
 	}
 }
 
@@ -165,6 +171,18 @@ func (b *browser) submit(status int64, dialog string, pairs ...string) {
 func (b *browser) text(selector string) string {
 	b.t.Helper()
 	return run(b, chromedp.Evaluate[string](textOf(selector)))
+}
+
+// problem waits until a field is marked as invalid, and has a text beside it.
+func (b *browser) problem(form, field, want string) {
+	b.t.Helper()
+	b.see(form+" [name="+field+"][aria-invalid][aria-describedby~=problem-"+field+"] ~ .problem", want)
+}
+
+// holds waits until a field has a value.
+func (b *browser) holds(form, field, want string) {
+	b.t.Helper()
+	b.await(`document.querySelector(` + quote(form+" [name="+field+"]") + `).value === ` + quote(want))
 }
 
 // link returns the absolute URL of a link.

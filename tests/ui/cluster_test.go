@@ -2,7 +2,7 @@ package ui
 
 import "testing"
 
-// Two read-only gateways with an admin token, in front of a database that goes away.
+// Three read-only gateways with an admin token, in front of a database that goes away.
 func TestCluster(t *testing.T) {
 	t.Parallel()
 	const token = "0123456789abcdef-token"
@@ -32,6 +32,9 @@ func TestCluster(t *testing.T) {
 	b.inspect("read-only")
 	b.follow(200, "header [href$=health]")
 	b.see("#gateways tbody th", "first this gateway second")
+	gateway("third")
+	b.see("#gateways tbody th", "first this gateway second third")
+	b.await(textOf("#gateways td .badge") + ` === "reachable reachable reachable"`)
 	b.see("#checks", "connection passing")
 	b.inspect("health")
 

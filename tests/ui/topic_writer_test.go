@@ -21,12 +21,20 @@ func one(number byte) []byte { return []byte{number << 3, 1} }
 // It speaks gRPC itself, which keeps the YDB SDK out of this module.
 func (s *server) writeToTopic(path, producer, body string, metadata ...string) {
 	s.t.Helper()
+	s.writeEncoded(path, producer, codecRaw, body, metadata...)
+}
+
+const codecRaw, codecGzip = 1, 2
+
+// writeEncoded is like writeToTopic for a body that is already encoded with the given codec.
+func (s *server) writeEncoded(path, producer string, codec byte, body string, metadata ...string) {
+	s.t.Helper()
 	message := slices.Concat(one(1), field(2, one(1)), field(3, []byte(body))) // sequence number, creation time, data
 	for i := 0; i < len(metadata); i += 2 {
 		message = append(message, field(7, field(1, []byte(metadata[i])), field(2, []byte(metadata[i+1])))...)
 	}
 	initRequest := field(1, field(1, []byte(path)), field(2, []byte(producer)))
-	writeRequest := field(2, field(1, message), one(2)) // with the raw codec
+	writeRequest := field(2, field(1, message), []byte{2 << 3, codec})
 
 	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
 	defer cancel()

@@ -1,10 +1,8 @@
 package console
 
 import (
-	"encoding/json"
 	"net/http"
 	"net/url"
-	"strings"
 
 	"sqsgate/gateway/api"
 )
@@ -25,52 +23,16 @@ func (c *Console) call(r *http.Request, action string, params map[string]any) er
 	return c.opts.Gateway.Call(r, c.event(r, action, name), params)
 }
 
-// redrivePolicy returns the RedrivePolicy that a form describes, or "" for none.
-func (c *Console) redrivePolicy(r *http.Request, form url.Values) (string, error) {
-	target, err := c.queueField(r, form, fieldDeadLetterQueue)
-	if target == "" {
+func (c *Console) tagQueue(r *http.Request, form input) (string, error) {
+	form.check("key", api.CheckTags(map[string]string{form.text("key"): ""}, nil))
+	form.check("value", api.CheckTags(map[string]string{"key": form.Get("value")}, nil))
+	if err := form.err(); err != nil {
 		return "", err
 	}
-	policy := map[string]any{"deadLetterTargetArn": c.opts.Gateway.ARN(target)}
-	if err := setNumber(policy, form, fieldMaxReceiveCount); err != nil {
-		return "", err
-	}
-	text, err := json.Marshal(policy)
-	return string(text), err
+	return "", c.call(r, "TagQueue", map[string]any{"Tags": map[string]string{form.text("key"): form.Get("value")}})
 }
 
-// setAttributes sets only the attributes that the user has edited, so that concurrent changes to the others survive.
-func (c *Console) setAttributes(r *http.Request, form url.Values) (string, error) {
-	attributes := map[string]string{}
-	for _, group := range editableAttributes(true) {
-		for _, a := range group.Attributes {
-			switch value := strings.TrimSpace(form.Get(a.Name)); {
-			case value == strings.TrimSpace(form.Get("was."+a.Name)):
-			case a.Name == fieldDeadLetterQueue, a.Name == fieldMaxReceiveCount:
-				policy, err := c.redrivePolicy(r, form)
-				if err != nil {
-					return "", err
-				}
-				if policy == "" && form.Get("was."+fieldDeadLetterQueue) == "" {
-					return "", invalid("%s needs a dead-letter queue.", fieldMaxReceiveCount)
-				}
-				attributes[api.AttrRedrivePolicy] = policy
-			default:
-				attributes[a.Name] = value
-			}
-		}
-	}
-	if len(attributes) == 0 {
-		return "", invalid("No attribute was changed.")
-	}
-	return "", c.call(r, "SetQueueAttributes", map[string]any{"Attributes": attributes})
-}
-
-func (c *Console) tagQueue(r *http.Request, form url.Values) (string, error) {
-	return "", c.call(r, "TagQueue", map[string]any{"Tags": map[string]string{form.Get("key"): form.Get("value")}})
-}
-
-func (c *Console) untagQueue(r *http.Request, form url.Values) (string, error) {
+func (c *Console) untagQueue(r *http.Request, form input) (string, error) {
 	key, err := url.QueryUnescape(form.Get("key")) // A field cannot hold every character unescaped.
 	if err != nil {
 		return "", invalid("The tag's key cannot be decoded.")
@@ -78,66 +40,60 @@ func (c *Console) untagQueue(r *http.Request, form url.Values) (string, error) {
 	return "", c.call(r, "UntagQueue", map[string]any{"TagKeys": []string{key}})
 }
 
-func (c *Console) sendMessage(r *http.Request, form url.Values) (string, error) {
-	params := map[string]any{"MessageBody": form.Get("body")}
-	for _, name := range []string{"MessageGroupId", "MessageDeduplicationId"} {
-		if value := form.Get(name); value != "" {
-			params[name] = value
-		}
+func (c *Console) sendMessage(r *http.Request, form input) (string, error) {
+	params := map[string]any{"MessageBody": form.body(), "MessageAttributes": form.messageAttributes()}
+	for name, id := range form.messageIDs() {
+		params[name] = id
 	}
-	if err := setNumber(params, form, "DelaySeconds"); err != nil {
+	if form.text("DelaySeconds") != "" {
+		params["DelaySeconds"] = form.number("DelaySeconds", 0, api.MaxDelaySeconds)
+	}
+	if err := form.err(); err != nil {
 		return "", err
 	}
-	entered, err := messageAttributes(form.Get("attributes"))
-	if err != nil {
-		return "", err
-	}
-	attributes := map[string]any{}
-	for name, value := range entered {
-		attributes[name] = map[string]string{"DataType": "String", "StringValue": value}
-	}
-	params["MessageAttributes"] = attributes
 
 	name := queueName(r)
 	params["QueueUrl"] = c.opts.Gateway.ARN(name)
 	outcome, err := c.extension.Send(r, c.event(r, "SendMessage", name), params)
 	noteSend(form, outcome)
+	if r.PathValue("offset") != "" { // The message of this page may be gone.
+		return queuePath(name) + "/messages", err
+	}
 	return "", err
 }
 
-func (c *Console) purgeQueue(r *http.Request, form url.Values) (string, error) {
+func (c *Console) purgeQueue(r *http.Request, form input) (string, error) {
 	return queuePath(queueName(r)), c.callConfirmed(r, form, "PurgeQueue")
 }
 
-func (c *Console) deleteQueue(r *http.Request, form url.Values) (string, error) {
+func (c *Console) deleteQueue(r *http.Request, form input) (string, error) {
 	return homeLink, c.callConfirmed(r, form, "DeleteQueue")
 }
 
 // callConfirmed runs an SQS action only if the user has typed the queue's name.
-func (c *Console) callConfirmed(r *http.Request, form url.Values, action string) error {
-	if err := confirmed(form, "queue", queueName(r)); err != nil {
+func (c *Console) callConfirmed(r *http.Request, form input, action string) error {
+	if err := form.confirm("queue", queueName(r)); err != nil {
 		return err
 	}
 	return c.call(r, action, map[string]any{})
 }
 
-func (c *Console) startRedrive(r *http.Request, form url.Values) (string, error) {
+func (c *Console) startRedrive(r *http.Request, form input) (string, error) {
 	name := queueName(r)
 	params := map[string]any{"SourceArn": c.opts.Gateway.ARN(name)}
-	destination, err := c.queueField(r, form, "destination")
-	if err != nil {
-		return "", err
-	}
-	if destination != "" {
+	if destination := c.queueField(r, form, "destination", false); destination != "" {
 		params["DestinationArn"] = c.opts.Gateway.ARN(destination)
 	}
-	if err := setNumber(params, form, "MaxNumberOfMessagesPerSecond"); err != nil {
+	if field := "MaxNumberOfMessagesPerSecond"; form.text(field) != "" {
+		params[field] = form.number(field, 1, api.MaxMoveRate)
+	}
+	if err := form.err(); err != nil {
 		return "", err
 	}
 	return "", c.opts.Gateway.Call(r, c.event(r, "StartMessageMoveTask", name), params)
 }
 
-func (c *Console) cancelRedrive(r *http.Request, form url.Values) (string, error) {
+func (c *Console) cancelRedrive(r *http.Request, form input) (string, error) {
 	name := queueName(r)
 	handle := api.TaskHandle{TaskID: form.Get("task"), SourceARN: c.opts.Gateway.ARN(name)}
 	return "", c.opts.Gateway.Call(r, c.event(r, "CancelMessageMoveTask", name), map[string]any{"TaskHandle": handle.String()})

@@ -3,7 +3,6 @@ package console
 import (
 	"errors"
 	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -38,7 +37,7 @@ func buttonActions() []operator.Action {
 
 // changeMessages applies a bulk action, such as delete, to the messages that the user has confirmed. If that takes more
 // than one HTTP request, it saves its progress in the form and returns errUnfinished.
-func (c *Console) changeMessages(r *http.Request, form url.Values) (string, error) {
+func (c *Console) changeMessages(r *http.Request, form input) (string, error) {
 	query, err := c.parseQuery(r)
 	if err != nil {
 		return "", err
@@ -48,8 +47,8 @@ func (c *Console) changeMessages(r *http.Request, form url.Values) (string, erro
 		return "", errNoPage
 	}
 
-	to, err := c.queueField(r, form, "to")
-	if err != nil {
+	to := c.queueField(r, form, "to", false)
+	if err := form.err(); err != nil {
 		return "", err
 	}
 
@@ -59,7 +58,7 @@ func (c *Console) changeMessages(r *http.Request, form url.Values) (string, erro
 		Walk:          admin.Walk{Query: query},
 		Action:        action.Name,
 		To:            to,
-		Positions:     strings.Fields(strings.Join(form[fieldPositions], " ")),
+		Positions:     strings.Fields(strings.Join(form.Values[fieldPositions], " ")),
 		SkippedGroups: form.Get(fieldSkippedGroups),
 		Tally:         done.Tally,
 	}
@@ -100,7 +99,7 @@ func (c *Console) changeMessages(r *http.Request, form url.Values) (string, erro
 	return backLink(r), nil
 }
 
-func saveProgress(form url.Values, action operator.Action, change *admin.Change) {
+func saveProgress(form input, action operator.Action, change *admin.Change) {
 	form.Set(fieldProgress, changeProgress{action, change.Tally}.String())
 	form.Set(fieldPositions, strings.Join(change.Positions, " "))
 	form.Set(fieldSkippedGroups, change.SkippedGroups)

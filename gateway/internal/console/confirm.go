@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -34,12 +35,11 @@ type confirmation struct {
 	// Positions encodes the offsets of the messages that this HTTP request has found. The page's form accumulates them, so
 	// that the action applies to exactly the messages that the user confirms.
 	Positions    string
-	Warning      string
+	Preview      *admin.Preview // of all messages counted so far
+	Warnings     []string
 	Destinations destinations
 	Copies       copyWarnings
 	Progress     changeProgress
-
-	origins operator.Origins // source queues of all messages counted so far
 }
 
 // isSingle reports whether a query identifies a single message, so that the search can stop at the first match.
@@ -78,7 +78,7 @@ func (c *Console) confirmView(ctx context.Context, r *http.Request, p *page) err
 	if !known {
 		return c.findUnescaped(r, errNoPage)
 	}
-	shown := &confirmation{Action: action, Back: backLink(r), Shown: sampleSize}
+	shown := &confirmation{Action: action, Back: backLink(r), Shown: sampleSize, Preview: admin.NewPreview(action, p.Queue)}
 	p.Data = shown
 	if done, begun := parseProgress(p.form.Get(fieldProgress)); begun {
 		shown.Progress = done
@@ -106,7 +106,7 @@ func (c *Console) confirmView(ctx context.Context, r *http.Request, p *page) err
 
 	p.keepChoices(shown.Search)
 	if action.Moves && p.asksToConfirm(shown.Search) {
-		shown.Copies = c.warnOfCopies(ctx, r, operator.Copies{To: p.Chosen("change", "to"), Origins: shown.origins})
+		shown.Copies = c.warnOfCopies(ctx, r, operator.Copies{To: p.Chosen("change", "to"), Origins: shown.Preview.Origins})
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (c *Console) count(r *http.Request, query admin.MessageQuery, source pageSo
 	if isSingle(&query) {
 		w.Limit = 1
 	}
-	state := parseCounted(r.URL.Query().Get("counted"))
+	state := parseCounted(r.URL.Query().Get("counted"), into.Preview)
 	into.Search, err = c.search(r, w, into.Shown, func(query admin.MessageQuery) (*admin.MessageList, error) {
 		if state.Count >= into.Shown {
 			query.BodyLimit = 1
@@ -145,29 +145,28 @@ func (c *Console) count(r *http.Request, query admin.MessageQuery, source pageSo
 	if into.Search.More != "" {
 		into.Search.More = withParameter(into.Search.More, "counted", state.String())
 	}
-	into.origins = state.Origins
-	if into.Action.Destructive {
-		into.Warning = state.ReplayWarning(formatZonedTime)
-	}
+	into.Warnings = state.Consequences(formatZonedTime)
 	return nil
 }
 
 // counted holds the running totals of a search for a confirmation page, which one HTTP request passes to the next in the URL.
 type counted struct {
-	admin.Preview
+	*admin.Preview
 	bytes int // encoded size of all message positions so far
 }
 
 func (c *counted) String() string {
-	return fmt.Sprint(c.Count, c.Unreplayable, c.ReplayableSince, c.ReplayableUntil, c.Retention, c.bytes) + ";" + c.Origins.String()
+	return fmt.Sprint(c.Count, c.InFlight, c.Skipped, c.Exhausted, c.Sourceless,
+		c.Unreplayable, c.ReplayableSince, c.ReplayableUntil, c.Retention, c.bytes) + ";" + c.Origins.String()
 }
 
-func parseCounted(text string) *counted {
-	c := new(counted)
+func parseCounted(text string, into *admin.Preview) *counted {
+	c := &counted{Preview: into}
 	numbers, origins, _ := strings.Cut(text, ";")
 	c.Origins, _ = operator.ParseOrigins(origins) // Cannot fail: Origins.String produced the text.
 
-	_, _ = fmt.Sscan(numbers, &c.Count, &c.Unreplayable, &c.ReplayableSince, &c.ReplayableUntil, &c.Retention, &c.bytes) // Empty in the first request.
+	_, _ = fmt.Sscan(numbers, &c.Count, &c.InFlight, &c.Skipped, &c.Exhausted, &c.Sourceless,
+		&c.Unreplayable, &c.ReplayableSince, &c.ReplayableUntil, &c.Retention, &c.bytes) // Empty in the first request.
 	return c
 }
 
@@ -199,7 +198,7 @@ func (c *Console) purgeView(ctx context.Context, r *http.Request, p *page) error
 	if err != nil {
 		return err
 	}
-	retention := time.Duration(oldest.Time-oldest.ReplayableSince) * time.Millisecond
+	retention := cmp.Or(p.Queue.ReplayPeriod(), time.Duration(oldest.Time-oldest.ReplayableSince)*time.Millisecond)
 	p.Data = fmt.Sprintf("Messages that arrived before %s cannot be replayed afterwards. The others can be replayed until %s after their arrival, unless they expire first.",
 		formatZonedTime(oldest.ReplayableSince), formatAge(retention.Round(time.Second).Seconds()))
 	return nil

@@ -3,9 +3,9 @@ package console
 import (
 	"errors"
 	"net/http"
-	"net/url"
 	"strings"
 
+	"sqsgate/gateway/admin"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 )
@@ -39,17 +39,18 @@ func newQueueOf(name, kind string) (newQueue, error) {
 	return newQueue{name: name}, nil
 }
 
-func (c *Console) createQueue(r *http.Request, form url.Values) (string, error) {
-	q, err := newQueueOf(strings.TrimSpace(form.Get("name")), form.Get("type"))
-	if err != nil {
-		return "", err
-	}
-	attributes, err := c.newAttributes(r, form, q.fifo)
-	if err != nil {
-		return "", err
+func (c *Console) createQueue(r *http.Request, form input) (string, error) {
+	q, err := newQueueOf(form.text("name"), form.Get("type"))
+	form.check("name", err)
+	if api.CheckNewName(q.name, q.fifo) != nil {
+		form.reject("name", "Use 1 to 80 letters, digits, hyphens and underscores, or the form directory/topic@consumer.")
 	}
 	if _, exists := c.opts.Catalog.Look(q.name); exists { // CreateQueue is idempotent, and would not report that the queue exists.
-		return "", invalid("A queue named %s exists already.", q.name)
+		form.reject("name", "A queue named %s exists already.", q.name)
+	}
+	attributes := c.newAttributes(r, form, q.fifo)
+	if err := form.err(); err != nil {
+		return "", err
 	}
 
 	params := map[string]any{"QueueName": q.name, "Attributes": attributes}
@@ -57,37 +58,43 @@ func (c *Console) createQueue(r *http.Request, form url.Values) (string, error) 
 
 	topic, consumer := api.SplitName(q.name)
 	if errors.Is(err, catalog.ErrNotFound) {
-		return "", invalid("There is no topic named %[1]s, and a receive-only queue reads an existing one. "+
+		form.reject("name", "There is no topic named %[1]s, and a receive-only queue reads an existing one. "+
 			"For a FIFO queue that accepts sends, enter %[1]s.fifo@%[2]s.", topic, consumer)
+		return "", form.err()
 	}
 
 	if newTopic && consumer != "" {
 		form.Set(fieldCaution, cautionNewTopic)
 	}
+	if !newTopic && err == nil {
+		page, err := c.opts.Gateway.Messages(r.Context(), q.name, admin.MessageQuery{Limit: 1, BodyLimit: 1})
+		if err != nil || len(page.Messages) > 0 || page.NextPageToken != "" {
+			form.Set(fieldCaution, cautionOldMessages)
+		}
+	}
 	return queuePath(q.name), err
 }
 
-func (c *Console) newAttributes(r *http.Request, form url.Values, fifo bool) (map[string]string, error) {
+func (c *Console) newAttributes(r *http.Request, form input, fifo bool) map[string]string {
 	attributes := map[string]string{}
 	if fifo {
 		attributes[api.AttrFifoQueue] = "true"
 	}
 	for _, attribute := range []string{api.AttrVisibilityTimeout, api.AttrMinActivePartitions, api.AttrMaxActivePartitions} {
-		if value := strings.TrimSpace(form.Get(attribute)); value != "" {
-			attributes[attribute] = value
+		if form.text(attribute) != "" {
+			attributes[attribute] = form.attribute(attribute)
 		}
 	}
 
-	if shards := strings.TrimSpace(form.Get(api.AttrShards)); shards != "" && shards != "1" {
-		attributes[api.AttrShards] = shards
+	if shards := form.text(api.AttrShards); shards != "" && shards != "1" {
+		attributes[api.AttrShards] = form.attribute(api.AttrShards)
 		if fifo {
 			attributes[api.AttrDeduplicationScope] = api.ScopeMessageGroup
 		}
 	}
 
-	policy, err := c.redrivePolicy(r, form)
-	if policy != "" {
+	if policy := c.redrivePolicy(r, form, fifo); policy != "" {
 		attributes[api.AttrRedrivePolicy] = policy
 	}
-	return attributes, err
+	return attributes
 }

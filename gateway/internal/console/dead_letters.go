@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/operator"
 	"sqsgate/gateway/internal/sns/topics"
@@ -23,8 +24,6 @@ type deadLetters struct {
 	// Republished reports that the redrive policy has no effect, because an SNS topic would deliver the
 	// dead letters to the queue again.
 	Republished bool
-	// FirstPage is the link to the first page of the list.
-	FirstPage string
 }
 
 // Redriving reports whether a redrive is moving messages out of the queue.
@@ -48,15 +47,24 @@ func (d deadLetters) Searching() bool {
 	return d.List != nil && (d.List.Invalid != "" || d.List.Query.Selective())
 }
 
+func isDeadLetter(m admin.Message) bool { return m.DeadLetterSource != "" }
+
+// holdsDeadLetters reports whether the first page of a queue's messages has a dead letter. It also returns true if the
+// page cannot be read, so that the list reports the error.
+func (c *Console) holdsDeadLetters(ctx context.Context, r *http.Request) bool {
+	page, err := c.messagesOf(ctx, r)(admin.MessageQuery{Limit: admin.MaxMessageLimit, BodyLimit: 1})
+	return err != nil || slices.ContainsFunc(page.Messages, isDeadLetter)
+}
+
 func (c *Console) deadLettersView(ctx context.Context, r *http.Request, p *page) (err error) {
 	p.template = "dead-letters"
 	p.Tab = "dead-letters"
 	d := deadLetters{Tasks: c.opts.Catalog.MoveTasks(p.Queue.Name)}
-	d.FirstPage = with(r.URL, "after", "", "progress", "", "earlier", "")
 	target, _ := c.opts.Catalog.Look(p.Queue.DeadLetter.Target)
 	d.OwnTopic = target.Topic == p.Queue.Topic
 	d.Republished = topics.SubscribersIn(c.opts.Catalog).Republishes(p.Queue.DeadLetter.Target, p.Queue.Name)
 	d.IsTarget = len(p.Queue.DeadLetter.Sources)+len(p.Queue.DeadLetter.Subscriptions)+len(d.Tasks) > 0
+	d.IsTarget = d.IsTarget || isLiveUpdate(r) || c.holdsDeadLetters(ctx, r) // Only the page of a target has live updates.
 	if d.IsTarget && !isLiveUpdate(r) {
 		d.Destinations = c.destinationsOf(p.Queue)
 		d.Copies = copyWarnings{Link: copyWarningsLink(p.Queue.Name, operator.Copies{}), Deferred: true}

@@ -4,6 +4,10 @@
 // Gateway. A form posts to the page that shows it, and names an action, which becomes one SQS or SNS
 // action, or a call of admin.Editor.
 //
+// An action reads its form through an input, which collects the problems of all fields. A field that shows a stored value
+// has a hidden twin with that value, so that the action changes only what the user has edited. static/forms.js shows each
+// problem at its field, and sends the unsaved input of the other forms along, to restore it on the next page.
+//
 // Long searches and bulk actions run in steps, each of which is a request that carries the progress. A confirmation
 // page stores the positions of the messages that it counts in its form, and the action applies only to those
 // messages. htmx requests the steps of a search, and polls a page to replace its live parts.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -20,10 +19,10 @@ const maxFormBytes = 6*api.MaxMessageBytes + 64<<10
 
 // An action makes the change that a form asks for. It returns the link to show next; "" means the
 // page of the form.
-type action func(r *http.Request, form url.Values) (next string, err error)
+type action func(r *http.Request, form input) (next string, err error)
 
 // act runs the action named in the form field "do", and reports whether it has written the HTTP response. If not, the
-// action has failed or needs another request, and the caller renders the form again.
+// caller renders the page again: the action has failed or needs another request, or other forms have unsaved input.
 func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions map[string]action) bool {
 	form, err := readForm(w, r)
 	if err != nil {
@@ -52,18 +51,26 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions m
 
 	ctx, cancel := context.WithTimeout(r.Context(), actionTimeout)
 	defer cancel()
-	next, err := actions[name](r.WithContext(ctx), form)
+	next, err := actions[name](r.WithContext(ctx), newInput(form))
+	p.Drafts = form.Get("drafts")
 	if err == nil {
 		next = cmp.Or(next, p.Self)
+		done := cmp.Or(form.Get(fieldProgress), form.Get(fieldCaution), name)
+		if next == p.Self && p.Drafts != "" { // A redirect would lose the drafts.
+			p.Notice, p.Caution = notice(done)
+			return false
+		}
+
 		separator := "?"
 		if strings.Contains(next, "?") {
 			separator = "&"
 		}
-		done := cmp.Or(form.Get(fieldProgress), form.Get(fieldCaution), name)
 		redirect(w, r, next+separator+"done="+url.QueryEscape(done), http.StatusSeeOther)
 		return true
 	}
 
+	err = atField(err, form)
+	p.Problems, _ = errors.AsType[problems](err)
 	p.status = http.StatusBadRequest
 	p.Error = describe(err)
 	p.Failed = name
@@ -96,44 +103,4 @@ func readForm(w http.ResponseWriter, r *http.Request) (url.Values, error) {
 		}
 	}
 	return r.PostForm, nil
-}
-
-// number returns the number in a field, or 0 if the field is empty.
-func number(form url.Values, name string) (int64, error) {
-	n, err := strconv.ParseInt(cmp.Or(strings.TrimSpace(form.Get(name)), "0"), 10, 32)
-	if err != nil {
-		return 0, invalid("%s must be a whole number.", name)
-	}
-	return n, nil
-}
-
-// setNumber sets a parameter to the number in the field of the same name, unless that is empty.
-func setNumber(params map[string]any, form url.Values, name string) (err error) {
-	if strings.TrimSpace(form.Get(name)) != "" {
-		params[name], err = number(form, name)
-	}
-	return err
-}
-
-// messageAttributes parses a field that has one name=value on each line.
-func messageAttributes(text string) (map[string]string, error) {
-	attributes := map[string]string{}
-	for line := range strings.Lines(text) {
-		name, value, ok := strings.Cut(strings.TrimSpace(line), "=")
-		switch {
-		case ok:
-			attributes[name] = value
-		case name != "":
-			return nil, invalid("The attribute %.64q has no value. Write one name=value on each line.", name)
-		}
-	}
-	return attributes, nil
-}
-
-// confirmed returns an error unless the user has typed the name of the queue or topic.
-func confirmed(form url.Values, kind, name string) error {
-	if strings.TrimSpace(form.Get("confirm")) != name {
-		return invalid("This is not the %s's name, so nothing was changed.", kind)
-	}
-	return nil
 }

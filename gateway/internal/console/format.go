@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsgate/gateway/admin"
 	"sqsgate/internal/human"
 )
 
@@ -34,7 +35,8 @@ func formats() template.FuncMap {
 		"groupPath": func(queue, group string) string {
 			return queuePath(queue) + "/messages?group=" + url.QueryEscape(group)
 		},
-		"list": func(items ...any) []any { return items },
+		"arrivalTimes": func() string { return admin.ArrivalTimes },
+		"list":         func(items ...any) []any { return items },
 	}
 }
 

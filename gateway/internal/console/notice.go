@@ -1,10 +1,6 @@
 package console
 
-import (
-	"net/url"
-
-	"sqsgate/gateway/internal/operator"
-)
+import "sqsgate/gateway/internal/operator"
 
 // An action that has succeeded, but maybe not as the user expects, sets the form field "caution" to one of these values.
 const (
@@ -13,10 +9,11 @@ const (
 	cautionDuplicate      = "duplicate"
 	cautionMaybeDuplicate = "maybe-duplicate"
 	cautionNewTopic       = "new-topic"
+	cautionOldMessages    = "old-messages"
 )
 
 // noteSend chooses the notice that is shown after SendMessage or Publish.
-func noteSend(form url.Values, outcome operator.SendOutcome) {
+func noteSend(form input, outcome operator.SendOutcome) {
 	switch outcome {
 	case operator.SendStored:
 	case operator.SendDropped:
@@ -38,6 +35,8 @@ func notice(action string) (text string, caution bool) {
 		return "The message was dropped as a duplicate. A message with its deduplication ID was accepted in the last five minutes.", true
 	case cautionMaybeDuplicate:
 		return "The message was accepted. It was dropped as a duplicate if its deduplication ID was used in the last five minutes.", true
+	case cautionOldMessages:
+		return "The queue was created on an existing topic. It starts with the topic's old messages, even those that an earlier queue deleted or purged.", true
 	case cautionNewTopic:
 		return "The queue was created with a new topic, because no topic had that name. To read an existing topic, check the name.", true
 	}
@@ -59,6 +58,7 @@ func notice(action string) (text string, caution bool) {
 		"create-topic": "The topic was created.",
 		"delete-topic": "The topic was deleted.",
 		"subscribe":    "The queue is subscribed.",
+		"edit":         "The subscription was saved.",
 		"unsubscribe":  "The subscription was removed.",
 		"publish":      "The message was published.",
 		"policy":       "The policy was saved.",

@@ -68,8 +68,7 @@ type Gateway interface {
 	CallSNS(r *http.Request, record audit.Event, params url.Values) error
 }
 
-// Extension holds additional methods of the gateway. Adding them to the released Gateway interface
-// would break compatibility.
+// Extension holds additional methods of the gateway.
 type Extension interface {
 	reporter
 	openCounter
@@ -83,6 +82,9 @@ type Extension interface {
 	// whether the message was stored or dropped as a duplicate.
 	Send(r *http.Request, record audit.Event, params map[string]any) (operator.SendOutcome, error)
 	Publish(r *http.Request, record audit.Event, params url.Values) (operator.SendOutcome, error)
+	// SetSubscription runs sns:SetSubscriptionAttributes as CallSNS does, but sets several attributes at once. No
+	// message is then delivered with only some of them.
+	SetSubscription(r *http.Request, record audit.Event, arn string, attributes map[string]string) error
 	// Create runs CreateQueue as Call does, and reports whether it has created the topic. If needsTopic is set, a
 	// missing topic is not created, and the error is catalog.ErrNotFound.
 	Create(r *http.Request, record audit.Event, params map[string]any, needsTopic bool) (newTopic bool, err error)

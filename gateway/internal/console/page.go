@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 
 	"sqsgate/gateway/admin"
@@ -37,6 +38,10 @@ type page struct {
 	// action's name, and form what the user entered.
 	Notice, Error, Failed string
 	form                  url.Values
+	// Problems belong to the failed form, and SearchProblems to the form that selects messages.
+	Problems, SearchProblems problems
+	// Drafts is the unsaved input of the page's other forms. Only forms.js reads it.
+	Drafts string
 	// Caution shows Notice as a warning, because the action may not have done what the user expects.
 	Caution bool
 	// Suggestions are the queue names that input fields offer for autocompletion.
@@ -55,6 +60,31 @@ func (p *page) Entered(action, field, initial string) string {
 		return p.form.Get(field)
 	}
 	return initial
+}
+
+// editable is a field that shows a stored value. Was goes into its hidden twin; see wasPrefix.
+type editable struct{ Was, Value string }
+
+// Editable returns the stored value of a field, unless the user has changed the field and the action has just failed.
+func (p *page) Editable(action, field, stored string) editable {
+	entered := editable{p.Entered(action, wasPrefix+field, ""), p.Entered(action, field, "")}
+	if entered.Value == entered.Was {
+		return editable{stored, stored}
+	}
+	return entered
+}
+
+// Unsaved returns what the user has entered in a failed form, for an error page that cannot show the form.
+func (p *page) Unsaved() map[string]string {
+	hidden := []string{"csrf", "do", "drafts", "confirm", "plan", "after", fieldPositions, fieldProgress, fieldSkippedGroups, fieldRepeated}
+	entered := map[string]string{}
+	for field := range p.form {
+		value := p.form.Get(field)
+		if value != p.form.Get(wasPrefix+field) && !strings.HasPrefix(field, wasPrefix) && !slices.Contains(hidden, field) {
+			entered[field] = value
+		}
+	}
+	return entered
 }
 
 // Chosen is like Entered, but takes the initial value from the URL. That preserves the user's input while a

@@ -1,8 +1,8 @@
 package console
 
 import (
+	"fmt"
 	"net/http"
-	"net/url"
 	"strings"
 
 	"sqsgate/gateway/catalog"
@@ -31,11 +31,18 @@ func (c *Console) nameIn(r *http.Request, text string) string {
 	return text
 }
 
-// queueField returns the name of the queue in a field, or "" if the field is empty.
-func (c *Console) queueField(r *http.Request, form url.Values, field string) (string, error) {
+// queueField returns the name of the queue in a field, or "" if the field is empty. If only a FIFO queue fits,
+// the user may leave out the .fifo suffix.
+func (c *Console) queueField(r *http.Request, form input, field string, onlyFIFO bool) string {
 	name := c.nameIn(r, form.Get(field))
-	if strings.Contains(name, ":") { // No queue name contains a colon.
-		return "", invalid("%.200q is not a queue of this server. Enter a name, or an ARN that begins with %s", name, c.opts.Gateway.ARN(""))
+	switch {
+	case name == "":
+	case strings.Contains(name, ":"): // No queue name contains a colon.
+		form.reject(field, "%.200q is not a queue of this server. Enter a name, or an ARN that begins with %s", name, c.opts.Gateway.ARN(""))
+	case onlyFIFO && c.opts.Catalog.Has(name+fifoSuffix):
+		return name + fifoSuffix
+	case !c.opts.Catalog.Has(name):
+		form.likely[field] = fmt.Sprintf("There is no queue named %.512s.", name) // A lookup may still find its topic.
 	}
-	return name, nil
+	return name
 }

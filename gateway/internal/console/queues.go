@@ -60,6 +60,7 @@ func (t *totals) add(f queueStats, isDeadLetter bool) {
 type queueRow struct {
 	*catalog.Queue
 	queueStats
+	TargetExists    bool     // of DeadLetterQueue
 	Scaling         *scaling // nil if unknown
 	DeadLetterQueue string
 	IsDeadLetter    bool
@@ -131,6 +132,7 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 		if err := c.opts.Catalog.Trouble(q.Name); err != nil {
 			row.Trouble = err.Error()
 		}
+		row.TargetExists = c.opts.Catalog.Has(row.DeadLetterQueue)
 		list.Rows = append(list.Rows, row)
 	}
 	c.sampler.refresh(c.sampler.sweeps, all, sweepPerUpdate, sweepMaxAge, 0)

@@ -62,10 +62,13 @@ func (c *Console) confirmReplayView(ctx context.Context, r *http.Request, p *pag
 	}
 
 	p.keepChoices(shown.Search)
-	if p.asksToConfirm(shown.Search) {
-		shown.Copies = c.warnOfCopies(ctx, r, operator.Copies{To: p.Chosen("replay", "to"), Replay: true, Since: query.Since})
+	if !p.asksToConfirm(shown.Search) {
+		return nil
 	}
-	return nil
+	shown.Copies = c.warnOfCopies(ctx, r, operator.Copies{To: p.Chosen("replay", "to"), Replay: true, Since: query.Since})
+	repeats, err := admin.RepeatWarnings(ctx, c.opts.Gateway, p.Queue.Name, &query)
+	shown.Preview.Warnings = append(shown.Preview.Warnings, repeats...)
+	return err
 }
 
 // previewReplay counts the deleted messages that would be resent. A long search continues in later HTTP requests.
@@ -105,17 +108,17 @@ func (c *Console) previewReplay(ctx context.Context, r *http.Request, query admi
 	return nil
 }
 
-func (c *Console) startReplay(r *http.Request, form url.Values) (string, error) {
+func (c *Console) startReplay(r *http.Request, form input) (string, error) {
 	query, err := c.parseQuery(r)
 	if err != nil {
 		return "", err
 	}
-	rate, err := number(form, "rate")
-	if err != nil {
-		return "", err
+	var rate int64
+	if form.text("rate") != "" {
+		rate = form.number("rate", 0, admin.MaxReplayRate)
 	}
-	to, err := c.queueField(r, form, "to")
-	if err != nil {
+	to := c.queueField(r, form, "to", false)
+	if err := form.err(); err != nil {
 		return "", err
 	}
 
@@ -127,7 +130,7 @@ func (c *Console) startReplay(r *http.Request, form url.Values) (string, error) 
 	return queuePath(queueName(r)) + "/replay", err
 }
 
-func (c *Console) cancelReplay(r *http.Request, form url.Values) (string, error) {
+func (c *Console) cancelReplay(r *http.Request, form input) (string, error) {
 	record := c.event(r, "CancelReplay", queueName(r))
 	record.Detail = "replay " + form.Get("task")
 	_, err := c.opts.Gateway.CancelReplay(r.Context(), queueName(r), form.Get("task"))

@@ -3,19 +3,28 @@ package console
 import (
 	"context"
 	"errors"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
 )
 
-// describe returns an error as sentences that say what to do. The errors of SQS and SNS already have that form.
+// describe returns an error as sentences that say what to do.
 func describe(err error) string {
 	switch {
 	case errors.Is(err, admin.ErrNoQueue):
 		return "The queue or the destination no longer exists. Check the list of queues."
+	case errors.Is(err, catalog.ErrTaskActive):
+		return describeRejection(api.ErrTaskActive.Message)
+	case errors.Is(err, admin.ErrInvalidQuery) && strings.Contains(err.Error(), "belongs to another queue"):
+		return "The queue was deleted and created again after this page was loaded. Search again."
 	case errors.Is(err, admin.ErrInvalidQuery):
 		return sentence(without(err, admin.ErrInvalidQuery)) + " Correct that, and try again."
 	case errors.Is(err, admin.ErrConflict):
@@ -46,7 +55,54 @@ func describeRejection(message string) string {
 	case api.ErrTaskSourceNoDLQ.Message:
 		return "No queue has this one as its dead-letter queue. Search for the messages, and redrive the matches."
 	}
-	return message
+	_, text := reword(message)
+	return text
+}
+
+// apiFrame matches what SQS and SNS put before the reason of an error, if anything. Its groups hold the parameter's name.
+var apiFrame = regexp.MustCompile(`(?s)^(?:Invalid parameter: |Attributes Reason: |One or more parameters are invalid\. Reason: )*` +
+	`(?:Value .* for parameter (\w+) is invalid\. Reason: |Invalid value for the parameter (\w+)\. Reason: |(\w+)(?: Reason)?: )?`)
+
+// reword splits an error message of SQS or SNS into the parameter that it names, or "", and a sentence.
+func reword(message string) (parameter, text string) {
+	frame := apiFrame.FindStringSubmatch(message)
+	text = strings.TrimRight(message[len(frame[0]):], ".")
+	if text == "Subject" {
+		return text, "Use at most 100 characters, without control characters."
+	}
+	return strings.Join(frame[1:], ""), sentence(text)
+}
+
+// atField converts an error into the problem of a field, if it names one that the form has.
+func atField(err error, form url.Values) error {
+	message := without(err, admin.ErrInvalidQuery)
+	rejection, ok := errors.AsType[*api.Error](err)
+	rejected := ok && rejection.Kind != api.ServiceUnavailable
+	if !rejected && !errors.Is(err, admin.ErrInvalidQuery) {
+		return err
+	}
+
+	parameter, _ := reword(message)
+	text := describe(err)
+	fields := map[string]string{
+		api.AttrRedrivePolicy: fieldDeadLetterQueue, "Endpoint": "queue", "Too many tags": "key",
+		"Message must": "body", "Message too long": "body", "message attribute": "attributes", "Invalid characters": "attributes",
+		"destination": "destination", "target queue": "to", "no partition": "partition",
+	}
+	candidates := []string{parameter, fields[parameter]}
+	for _, phrase := range slices.Sorted(maps.Keys(fields)) {
+		if strings.Contains(text, phrase) {
+			candidates = append(candidates, fields[phrase])
+		}
+	}
+	first, _, _ := strings.Cut(message, " ") // The errors of the admin API begin with the parameter.
+	candidates = append(candidates, first)
+	candidates = append(candidates, slices.DeleteFunc(api.QueueAttributeNames(), func(name string) bool { return !strings.Contains(text, name) })...)
+
+	if i := slices.IndexFunc(candidates, form.Has); i >= 0 {
+		return problems{candidates[i]: text}
+	}
+	return err
 }
 
 // describeReason returns why a move task or a replay has failed. SQS reports a missing queue by its error code.

@@ -152,6 +152,18 @@ func (c *Console) askForToken(w http.ResponseWriter, r *http.Request, next, prob
 	c.render(w, r, &page{template: "sign-in", status: status, Title: "Sign in", Error: problem, Data: next})
 }
 
+// renewCSRFToken gives a page the current CSRF token, which a restart or a sign-in in another tab changes. Other origins
+// cannot read the response.
+func (c *Console) renewCSRFToken(w http.ResponseWriter, r *http.Request) {
+	session, err := c.sessions.check(r)
+	if err != nil {
+		c.askForToken(w, r, homeLink, "", err)
+		return
+	}
+	w.Header().Set("X-Csrf-Token", c.sessions.csrfToken(session))
+	w.WriteHeader(http.StatusNoContent)
+}
+
 // signIn exchanges the admin token for a session. The form needs no CSRF token, because it holds
 // a secret already.
 func (c *Console) signIn(w http.ResponseWriter, r *http.Request) {

@@ -1,16 +1,18 @@
 package console
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
+
+	"sqsgate/gateway/sns"
 )
 
 func (c *Console) topicActions() map[string]action {
 	return map[string]action{
-		"publish": c.publish, "subscribe": c.subscribe, "unsubscribe": c.unsubscribe, "policy": c.setTopicPolicy, "delete-topic": c.deleteTopic,
+		"publish": c.publish, "policy": c.setTopicPolicy, "delete-topic": c.deleteTopic,
+		"subscribe": c.subscribe, "edit": c.editSubscription, "unsubscribe": c.unsubscribe,
 	}
 }
 
@@ -34,79 +36,62 @@ func withAttributes(params url.Values, attributes map[string]string) url.Values 
 	return params
 }
 
-func (c *Console) createTopic(r *http.Request, form url.Values) (string, error) {
-	name := strings.TrimSpace(form.Get("name"))
+func (c *Console) createTopic(r *http.Request, form input) (string, error) {
+	name := form.text("name")
 	attributes := map[string]string{}
 	if form.Get("type") == "fifo" || strings.HasSuffix(name, ".fifo") {
 		name = strings.TrimSuffix(name, ".fifo") + ".fifo"
 		attributes["FifoTopic"] = "true"
 	}
+	if !sns.ValidName(name) {
+		return "", problems{"name": "Use 1 to 256 letters, digits, hyphens and underscores."}
+	}
 	if _, err := c.opts.Gateway.SNS().Topic(r.Context(), name); err == nil { // CreateTopic would not report that the topic exists.
-		return "", invalid("A topic named %s exists already.", name)
+		return "", problems{"name": "A topic named " + name + " exists already."}
 	}
 	return topicPath(name), c.opts.Gateway.CallSNS(r, c.event(r, "sns:CreateTopic", name), withAttributes(url.Values{"Name": {name}}, attributes))
 }
 
-func (c *Console) deleteTopic(r *http.Request, form url.Values) (string, error) {
-	if err := confirmed(form, "topic", r.PathValue("name")); err != nil {
+func (c *Console) deleteTopic(r *http.Request, form input) (string, error) {
+	if err := form.confirm("topic", r.PathValue("name")); err != nil {
 		return "", err
 	}
 	return "./topics", c.callSNS(r, "DeleteTopic", url.Values{})
 }
 
-func (c *Console) setTopicPolicy(r *http.Request, form url.Values) (string, error) {
-	return "", c.callSNS(r, "SetTopicAttributes", url.Values{"AttributeName": {"Policy"}, "AttributeValue": {strings.TrimSpace(form.Get("Policy"))}})
-}
-
-func (c *Console) subscribe(r *http.Request, form url.Values) (string, error) {
-	queue, err := c.queueField(r, form, "queue")
+func (c *Console) setTopicPolicy(r *http.Request, form input) (string, error) {
+	t, err := c.opts.Gateway.SNS().Topic(r.Context(), r.PathValue("name"))
 	if err != nil {
 		return "", err
 	}
-	deadLetters, err := c.queueField(r, form, fieldDeadLetterQueue)
-	if err != nil {
+	if !form.edited("Policy", t.Attributes["Policy"]) {
+		return "", invalid("The policy was not changed.")
+	}
+	if err := form.err(); err != nil {
 		return "", err
 	}
-
-	for _, name := range []string{queue, deadLetters} {
-		if name != "" && !c.opts.Catalog.Has(name) { // Subscribe would succeed, and publications would be lost.
-			return "", invalid("There is no queue named %.512s.", name)
-		}
-	}
-	attributes := map[string]string{"RawMessageDelivery": form.Get("RawMessageDelivery")}
-	if filter := strings.TrimSpace(form.Get("FilterPolicy")); filter != "" {
-		attributes["FilterPolicy"] = filter
-		attributes["FilterPolicyScope"] = form.Get("FilterPolicyScope")
-	}
-	if deadLetters != "" {
-		policy, _ := json.Marshal(map[string]string{"deadLetterTargetArn": c.opts.Gateway.ARN(deadLetters)}) // Strings can always be encoded.
-		attributes["RedrivePolicy"] = string(policy)
-	}
-	return "", c.callSNS(r, "Subscribe", withAttributes(url.Values{"Protocol": {"sqs"}, "Endpoint": {c.opts.Gateway.ARN(queue)}}, attributes))
+	return "", c.callSNS(r, "SetTopicAttributes", url.Values{"AttributeName": {"Policy"}, "AttributeValue": {form.text("Policy")}})
 }
 
-func (c *Console) unsubscribe(r *http.Request, form url.Values) (string, error) {
-	return "", c.callSNS(r, "Unsubscribe", url.Values{"SubscriptionArn": {form.Get("subscription")}})
-}
-
-func (c *Console) publish(r *http.Request, form url.Values) (string, error) {
-	params := url.Values{"Message": {form.Get("body")}}
-	for _, name := range []string{"Subject", "MessageGroupId", "MessageDeduplicationId"} {
-		if value := form.Get(name); value != "" {
-			params.Set(name, value)
-		}
+func (c *Console) publish(r *http.Request, form input) (string, error) {
+	params := url.Values{"Message": {form.body()}}
+	if subject := form.Get("Subject"); subject != "" {
+		params.Set("Subject", subject)
 	}
-	attributes, err := messageAttributes(form.Get("attributes"))
-	if err != nil {
-		return "", err
+	for name, id := range form.messageIDs() {
+		params.Set(name, id)
 	}
 	n := 0
-	for name, value := range attributes {
+	for name, fields := range form.messageAttributes() {
 		n++
 		entry := fmt.Sprintf("MessageAttributes.entry.%d.", n)
 		params.Set(entry+"Name", name)
-		params.Set(entry+"Value.DataType", "String")
-		params.Set(entry+"Value.StringValue", value)
+		for field, value := range fields {
+			params.Set(entry+"Value."+field, value)
+		}
+	}
+	if err := form.err(); err != nil {
+		return "", err
 	}
 
 	name := r.PathValue("name")

@@ -1,20 +1,6 @@
-// Dialogs, copy buttons, ticked rows, searches and changes in steps, and the rules for live updates.
+// Copy buttons, ticked rows, searches and changes in steps, and the rules for live updates.
 "use strict";
 (() => {
-  document.addEventListener("click", ({ target }) => {
-    const opener = target.closest("[data-dialog]");
-    if (opener) {
-      // The other data attributes of the button fill in the fields of the same names.
-      const { dialog: id, ...fields } = opener.dataset;
-      const dialog = document.getElementById(id);
-      for (const [name, value] of Object.entries(fields)) dialog.querySelector(`[name=${name}]`).value = value;
-      dialog.showModal();
-    }
-    target.closest("[data-close]")?.closest("dialog").close();
-  });
-  document.querySelector("dialog[data-open]")?.showModal();
-  document.querySelector("[role=alert]")?.scrollIntoView({ block: "center" });
-
   // Only secure pages have navigator.clipboard, and the admin port may use plain HTTP.
   document.addEventListener("click", ({ target }) => {
     if (!target.matches("[data-copy]")) return;
@@ -27,17 +13,6 @@
   const address = new URL(location);
   address.searchParams.delete("done");
   history.replaceState(null, "", address);
-
-  // A double click must not send two messages.
-  let submitted = false;
-  addEventListener("pageshow", () => { submitted = false; });
-  document.addEventListener("submit", (event) => {
-    if (submitted) event.preventDefault();
-    submitted = true;
-    setTimeout(() => { submitted = false; }, 2000);
-  });
-
-  document.querySelector("form[data-continue]")?.submit();
 
   // The end of a redrive replaces the list, so its elements are looked up each time.
   const rows = () => [...document.querySelectorAll("[name=row]")];
@@ -85,13 +60,21 @@
   button.hidden = false;
   button.addEventListener("click", () => show((paused = !paused) ? "Paused" : "Live"));
 
-  // A list of dead letters is outdated once a redrive has ended. If its request fails, the next update repeats it.
+  document.addEventListener("page-outdated", () => {
+    paused = true;
+    show("Offline");
+  });
+
+  // A list of dead letters is loaded again once a redrive has ended, and when messages arrive in an empty queue. If its
+  // request fails, the next update repeats it.
   let listedAfter = live().dataset.lastEnded;
   document.addEventListener("htmx:afterSettle", ({ target }) => {
-    const { lastEnded, list } = live().dataset;
+    const { lastEnded, waiting } = live().dataset;
     if (target.id === "messages") listedAfter = lastEnded;
-    if (target.id !== "live" || lastEnded === listedAfter || !document.getElementById("messages")) return;
-    htmx.ajax("GET", list, { source: "#messages", target: "#messages", select: "#messages", swap: "outerHTML" });
+    const reload = document.querySelector("#listed a");
+    const arrived = waiting > 0 && document.querySelector("#messages .empty") && !location.search;
+    if (target.id !== "live" || !reload || (lastEnded === listedAfter && !arrived)) return;
+    htmx.ajax("GET", reload.href, { source: "#messages", target: "#messages", select: "#messages", swap: "outerHTML" });
   });
 
   // An update would take away the user's focus, click or selection.

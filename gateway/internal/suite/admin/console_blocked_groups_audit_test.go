@@ -24,13 +24,13 @@ func TestBlockedGroupsAreCountedInTheAuditLog(t *testing.T) {
 
 		log, err := audit.Open(audit.Options{Path: path})
 		testcheck.Must(t, err)
-		s.OpenConsole(console.Options{Audit: log}).WantPage(http.StatusOK, "/ui/queues/q.fifo/messages?contains=nothing", "private-a", "private-b")
+		s.OpenConsole(console.Options{Audit: log}).WantPage(http.StatusOK, "/ui/queues/q.fifo/messages?state=delayed", "private-a", "private-b")
 
 		var got []string
 		for _, e := range teststack.AuditRecords(t, log, path) {
 			got = append(got, e.Action+" "+e.Resource+" "+e.Detail)
 		}
-		want := []string{"PeekMessages q.fifo shown 0; contains=REDACTED", "PeekMessages q.fifo shown 2"}
+		want := []string{"PeekMessages q.fifo shown 0; state=delayed", "PeekMessages q.fifo shown 2"}
 		if !slices.Equal(got, want) {
 			t.Errorf("got the records %q, want %q", got, want)
 		}

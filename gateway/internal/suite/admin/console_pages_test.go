@@ -66,7 +66,7 @@ func TestConsoleGuardsAndAuditsChanges(t *testing.T) {
 	v.Request(http.StatusSeeOther, "/ui/", create, "Origin", "http://localhost")
 	v.Request(http.StatusSeeOther, "/ui/queues/q", url.Values{"do": {"send"}, "body": {"hush"}, "csrf": create["csrf"]})
 	v.Request(http.StatusBadRequest, "/ui/queues/q", url.Values{"do": {"send"}, "body": {"\xff"}, "csrf": create["csrf"]})
-	v.Request(http.StatusBadRequest, "/ui/queues/q", url.Values{"do": {"attributes"}, "DelaySeconds": {"hush"}, "csrf": create["csrf"]})
+	v.Request(http.StatusBadRequest, "/ui/queues/q", url.Values{"do": {"attributes"}, "KmsMasterKeyId": {"hush\x01"}, "csrf": create["csrf"]})
 	v.WantPage(http.StatusOK, "/ui/queues/q/messages", "hush")
 	v.WantPage(http.StatusOK, "/ui/queues/q/messages.jsonl?contains=hush", "hush")
 	v.Request(http.StatusSeeOther, "/ui/topics", url.Values{"do": {"create-topic"}, "name": {"t"}, "csrf": create["csrf"]})
@@ -88,7 +88,7 @@ func TestConsoleGuardsAndAuditsChanges(t *testing.T) {
 		"admin POST /ui/ denied the console is read-only",
 		"admin admin-token CreateQueue q success",
 		"admin admin-token SendMessage q success",
-		"admin admin-token SetQueueAttributes q DelaySeconds failure InvalidAttributeValue",
+		"admin admin-token SetQueueAttributes q KmsMasterKeyId failure InvalidAttributeValue",
 		"admin admin-token PeekMessages q shown 1 success",
 		"admin admin-token PeekMessages q shown 1; contains=REDACTED success",
 		"admin admin-token sns:CreateTopic t success",
@@ -207,8 +207,8 @@ func TestConsoleCreatesAShardedQueue(t *testing.T) {
 	v.WantPage(http.StatusOK, v.Post("/ui/", "do", "create", "name", "q", "type", "fifo", "YdbShards", "2"), "Owner of shard 0", "Owner of shard 1")
 	v.WantPage(http.StatusOK, "/ui/queues/q.fifo/partitions", "active shard 0", "active shard 1")
 	page := v.Request(http.StatusBadRequest, "/ui/", url.Values{"do": {"create"}, "name": {"r"}, "YdbShards": {"17"}, "csrf": {v.CSRF()}})
-	if got := teststack.PageText(page.Body.String()); !strings.Contains(got, "YdbShards") {
-		t.Errorf("too many shards get no error that names the attribute: %.1500s", got)
+	if got := teststack.PageText(page.Body.String()); !strings.Contains(got, "Enter a whole number from 1 to 16.") {
+		t.Errorf("too many shards get no error that gives the range: %.1500s", got)
 	}
 }
 
@@ -230,7 +230,7 @@ func TestConsoleChangesSelectedMessages(t *testing.T) {
 	confirmation := func(path string) string { return v.Location(path, v.Request(http.StatusFound, path, nil)) }
 
 	remove := confirmation("/ui/queues/q/messages/delete?contains=hush&since=1h&back=./%252e%252e/metrics")
-	v.WantPage(http.StatusOK, remove, "in flight hush 1 visible hush 2 The selection has 2 messages")
+	v.WantPage(http.StatusOK, remove, "in flight hush 1 visible hush 2 The selection has 2 messages", "Skipping 1 of the 2 messages: in flight.", "Delete 1 message ")
 	for _, do := range []string{"change", "replay", "cancel-replay"} {
 		readOnly.Request(http.StatusForbidden, remove, url.Values{"do": {do}, "csrf": {v.CSRF()}})
 	}
@@ -239,7 +239,7 @@ func TestConsoleChangesSelectedMessages(t *testing.T) {
 			t.Errorf("the read-only page %s offers a change: %s", path, text)
 		}
 	}
-	v.WantPage(http.StatusOK, confirm(v, remove), "Deleted 1 message. Skipped 1 message: in flight.", "hush 1", "kept")
+	v.WantPage(http.StatusOK, confirm(v, remove), "Deleted 1 message.", "hush 1", "kept")
 	skipped := v.WantPage(http.StatusOK, confirm(v, confirmation("/ui/queues/q/messages/redrive?contains=kept")), "Moved 0 messages. Skipped 1 message: no source queue")
 	if !strings.Contains(skipped, `class="note warn" role="status"`) {
 		t.Error("a change that has skipped every message is reported as a success")
@@ -253,7 +253,7 @@ func TestConsoleChangesSelectedMessages(t *testing.T) {
 	for _, e := range teststack.AuditRecords(t, log, path) {
 		records += fmt.Sprintln(e.Action, e.Resource, e.Detail)
 	}
-	if !strings.Contains(records, "DeleteMessages q changed 1 of 2") || !strings.Contains(records, "RedriveMessages q changed 0 of 1") || strings.Contains(records, "hush") {
+	if !strings.Contains(records, "DeleteMessages q changed 1 of 1") || !strings.Contains(records, "RedriveMessages q changed 0 of 1") || strings.Contains(records, "hush") {
 		t.Errorf("the audit log has %s", records)
 	}
 }
@@ -273,8 +273,8 @@ func TestConsoleLosesNoInput(t *testing.T) {
 	// The action fails, and so does the page that has its form.
 	post(http.StatusNotFound, "/ui/queues/q/messages/0/7", url.Values{"do": {"send"}, "body": {"a long draft"}, "DelaySeconds": {"901"}}, "a long draft")
 	post(http.StatusBadRequest, "/ui/queues/q", url.Values{"do": {"attributes"}, "maxReceiveCount": {"3"}}, "maxReceiveCount needs a dead-letter queue")
-	post(http.StatusBadRequest, "/ui/", url.Values{"do": {"create"}, "name": {"r"}, "deadLetterQueue": {"q"}, "maxReceiveCount": {"x"}}, "maxReceiveCount must be a whole number")
-	v.WantPage(http.StatusNotFound, "/ui/queues/q/messages/0/7?done=send", "The message was sent")
+	post(http.StatusBadRequest, "/ui/", url.Values{"do": {"create"}, "name": {"r"}, "deadLetterQueue": {"q"}, "maxReceiveCount": {"x"}}, "Enter a whole number from 1 to 1,000.")
+	v.WantPage(http.StatusOK, v.Post("/ui/queues/q/messages/0/7", "do", "send", "body", "sent draft"), "The message was sent", "sent draft")
 }
 
 func TestConsoleChartsAQueueWithoutKeepingItOpen(t *testing.T) {

@@ -1,0 +1,109 @@
+package admin_test
+
+import (
+	"html"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testcheck"
+)
+
+var markedField = regexp.MustCompile(`data-field="([^"]*)">([^<]*)`)
+
+// problemsOf submits a form that must be rejected, and returns a line for each marked field.
+func problemsOf(v *teststack.Browser, path, fields string) string {
+	v.T.Helper()
+	form, err := url.ParseQuery(fields)
+	testcheck.Must(v.T, err)
+	form.Set("csrf", v.CSRF())
+
+	var lines []string
+	for _, match := range markedField.FindAllStringSubmatch(v.Request(http.StatusBadRequest, path, form).Body.String(), -1) {
+		lines = append(lines, match[1]+": "+html.UnescapeString(match[2]))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func TestConsoleMarksEachBadField(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", object{"MaximumMessageSize": "1024"})
+		s.CreateQueue("f.fifo", object{"FifoQueue": "true"})
+		v := s.OpenConsole(console.Options{})
+		v.Post("/ui/topics", "do", "create-topic", "name", "t")
+
+		const queue, topic = "/ui/queues/q", "/ui/topics/t"
+		for _, c := range []struct{ path, fields, want string }{
+			{"/ui/", "do=create&name=n&deadLetterQueue=gone&maxReceiveCount=1", "deadLetterQueue: Dead letter target does not exist."},
+			{"/ui/", "do=create&name=n&deadLetterQueue=f.fifo&maxReceiveCount=1", "deadLetterQueue: Dead-letter queue must be same type of queue as the source."},
+			{"/ui/", "do=create&name=q&deadLetterQueue=gone&maxReceiveCount=1001", "deadLetterQueue: There is no queue named gone.\n" +
+				"maxReceiveCount: Enter a whole number from 1 to 1,000.\nname: A queue named q exists already."},
+			{queue, "do=attributes&DelaySeconds=-1&VisibilityTimeout=43,200&RedriveAllowPolicy=x", "DelaySeconds: Enter a whole number from 0 to 900.\n" +
+				"RedriveAllowPolicy: Redrive allow policy is not a valid JSON map."},
+			{queue, "do=attributes&DelaySeconds=5&was.DelaySeconds=9", "DelaySeconds: Meanwhile, this was changed to “0”. Save again to replace that value."},
+			{queue, "do=tag&key=+&value=x", "key: Tag keys must be between 1 and 128 characters in length."},
+			{queue, "do=send&body=" + strings.Repeat("x", 1025), "body: Message must be shorter than 1024 bytes."},
+			{queue, "do=send&body=x&attributes=a:Number=x", `attributes: "x" is not a number.`},
+			{queue, "do=send&body=x&attributes=a:Binary=!", `attributes: The value of "a" must be in base64.`},
+			{queue, "do=send&body=x&attributes=a:Date=1", `attributes: The type of "a" must be String, Number or Binary.`},
+			{queue, "do=send&body=x&attributes=a", `attributes: "a" has no value. Write one name=value on each line.`},
+			{queue, "do=purge&confirm=r", "confirm: This is not the queue's name."},
+			{topic, "do=subscribe&queue=f.fifo", "queue: FIFO SQS Queues can not be subscribed to standard SNS topics."},
+			{topic, "do=subscribe&queue=q&deadLetterQueue=q", "deadLetterQueue: The subscribed queue cannot be the dead-letter queue."},
+			{topic, "do=publish&body=x&Subject=" + strings.Repeat("x", 101), "Subject: Use at most 100 characters, without control characters."},
+			{topic, "do=policy&Policy=x", "Policy: Failed to parse JSON."},
+		} {
+			if got := problemsOf(v, c.path, c.fields); got != c.want {
+				t.Errorf("%.100s marks\n%s\nwant\n%s", c.fields, got, c.want)
+			}
+		}
+
+		search := v.WantPage(http.StatusBadRequest, queue+"/messages?since=x&until=y&contains=z")
+		if got := markedField.FindAllString(search, -1); len(got) != 2 {
+			t.Errorf("a search with two bad times marks %q", got)
+		}
+	})
+}
+
+func TestConsoleAsksBeforeMessagesExpire(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		u := s.CreateQueue("q", nil)
+		for _, body := range []string{"oldest", "old", "young"} {
+			testcheck.Elapse(100 * time.Second)
+			s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": body})
+		}
+		v := s.OpenConsole(console.Options{})
+		v.Post("/ui/queues/q", "do", "attributes", "MessageRetentionPeriod", "300")
+
+		const want = "MessageRetentionPeriod: 2 messages will expire at once with a period of 1 min, and cannot be replayed."
+		if got := problemsOf(v, "/ui/queues/q", "do=attributes&MessageRetentionPeriod=60&expire=150"); got != want {
+			t.Errorf("after the consent to another period, got %q, want %q", got, want)
+		}
+		s.WantFound("q", "", "oldest", "old", "young")
+		v.Post("/ui/queues/q", "do", "attributes", "MessageRetentionPeriod", "60", "expire", "60")
+		s.WantFound("q", "", "young")
+	})
+}
+
+func TestConsoleExplainsAStalePreview(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		u := s.CreateQueue("q", nil)
+		s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "x"})
+		v := s.OpenConsole(console.Options{})
+		preview := v.RedirectOf("/ui/queues/q/messages/delete?contains=x")
+		positions := v.Attribute(preview, `name="positions" value`)
+
+		s.Call("DeleteQueue", object{"QueueUrl": u})
+		testcheck.Elapse(2 * time.Minute)
+		s.CreateQueue("q", nil)
+		fail(v, preview, "The queue was deleted and created again", "do", "change", "positions", positions)
+	})
+}
