@@ -151,8 +151,12 @@ func TestRedriveWarnsOfOtherConsumers(t *testing.T) {
 		http.StatusNotFound:   "Warning: The other consumers of the destination are not known: ",
 	} {
 		web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/api/queues/q" {
+				_, _ = io.WriteString(w, `{"version": 1, "name": "q"}`)
+				return
+			}
 			if r.URL.Path == "/api/queues/q/messages" {
-				_, _ = io.WriteString(w, `{"version": 1, "positions": "p", "messages": [{"dead_letter_source": "orders", "sent_ms": 5, "arrived_ms": 9}]}`)
+				_, _ = io.WriteString(w, `{"version": 1, "positions": "p", "messages": [{"state": "visible", "dead_letter_source": "orders", "sent_ms": 5, "arrived_ms": 9}]}`)
 				return
 			}
 			w.WriteHeader(status)
