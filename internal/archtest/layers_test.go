@@ -68,7 +68,7 @@ var layers = []layer{
 	{"gateway/internal/sns/filter", []string{"codec"}, "the pure filter policies of subscriptions"},
 	{"gateway/internal/sns/notification", []string{"codec", "gateway/internal/sns/filter"}, "the pure conversion of publications into messages"},
 	{"internal/tracing", []string{"internal/repeats"}, "exports traces"},
-	{"gateway/internal/console", []string{"gateway/admin", "gateway/api", "gateway/catalog", "gateway/internal/operator", "consumer", "internal/audit", "internal/clock", "internal/human", "gateway/internal/sns/topics", "internal/uplot", "internal/writes"}, "the web console; it is given the gateway as an interface"},
+	{"gateway/internal/console", []string{"gateway/admin", "gateway/api", "gateway/catalog", "gateway/sns", "gateway/internal/operator", "consumer", "internal/audit", "internal/clock", "internal/human", "gateway/internal/sns/topics", "internal/uplot", "internal/writes"}, "the web console; it is given the gateway as an interface"},
 	{"internal/uplot", nil, "a leaf"},
 	{"internal/audit", nil, "a leaf"},
 	{"internal/certs", nil, "a leaf"},

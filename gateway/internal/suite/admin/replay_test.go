@@ -146,12 +146,12 @@ func TestReplayPreviewWarnsOfCopiesAndForgottenMoves(t *testing.T) {
 		f.All[0].AwaitReplay("q")
 		f.All[0].DrainNow(u)
 		for _, s := range f.All {
-			wantWarnings(t, s.PreviewReplay("q", "limit=5"), "An earlier replay wrote 2 of the 6 messages")
+			wantWarnings(t, s.PreviewReplay("q", "limit=5"), "An earlier replay wrote 2 of the 6 messages", "are sent once more")
 		}
 		testcheck.Must(t, f.Control.Split("/local/q", 0))
 		testcheck.Sleep(time.Minute)
 		for _, s := range f.All {
-			wantWarnings(t, s.PreviewReplay("q", "contains=backlog"), "For 2 of the 2 messages, the queue no longer knows")
+			wantWarnings(t, s.PreviewReplay("q", "contains=backlog"), "For 2 of the 2 messages, the queue no longer knows", "are sent once more")
 		}
 
 		// A plan with many gaps would otherwise skip these messages.
