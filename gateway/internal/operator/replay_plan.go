@@ -24,9 +24,9 @@ const (
 
 var errPlan = errors.New("it does not come from the preview of a replay")
 
-// ErrScattered means that a ReplayPlan cannot hold a selection without also covering messages that may still be in the
-// queue. A replay would send those that a worker deletes meanwhile, and count them in place of missing ones.
-var ErrScattered = errors.New("the selected messages form more than 1000 separate ranges among messages that may still be in the queue; " +
+// ErrScattered means that a ReplayPlan cannot hold a selection without also covering matching messages that are still in
+// the queue. A replay would send those that a worker deletes meanwhile, and count them in place of missing ones.
+var ErrScattered = errors.New("the selected messages form more than 1000 separate ranges among matching messages that are still in the queue; " +
 	"replay shorter periods, or let the workers finish the older messages first")
 
 // ReplayPlan restricts a replay, which resends deleted messages, to the messages that the user has previewed. It holds
@@ -51,7 +51,7 @@ type ReplayPlan struct {
 // offsetRange is the offsets [from, to) of a partition.
 type offsetRange struct {
 	partition, from, to int64
-	// afterFinished means that the gap before this range held no pending message when the plan was made. It is then safe to
+	// afterFinished means that the gap before this range held no pending message that matches the filter. It is then safe to
 	// merge the range with the previous one: no message in the gap can be deleted later and be resent by mistake.
 	afterFinished bool
 }
@@ -65,6 +65,35 @@ func (p *ReplayPlan) Add(at Position, committedOffset int64) {
 		return
 	}
 	p.ranges = append(p.ranges, offsetRange{at.Partition, at.Offset, at.Offset + 1, at.Offset <= committedOffset})
+}
+
+// Gap is the offsets [From, To) between two ranges of a ReplayPlan in one partition.
+type Gap struct {
+	Partition, From, To int64
+	next                int // index of the range that follows
+}
+
+// Start returns the first position of the gap.
+func (g Gap) Start() Position { return Position{g.Partition, g.From} }
+
+// UncheckedGaps returns the gaps that may hold pending messages, in ascending order. Compact can keep MaxPlanGaps of them open.
+func (p *ReplayPlan) UncheckedGaps() (gaps []Gap) {
+	for i := 1; i < len(p.ranges); i++ {
+		if r := p.ranges[i]; r.partition == p.ranges[i-1].partition && !r.afterFinished {
+			gaps = append(gaps, Gap{r.partition, p.ranges[i-1].to, r.from, i})
+		}
+	}
+	return gaps
+}
+
+// Clear records that no message in a gap matches the filter, either pending or deleted. Compact invalidates earlier gaps.
+func (p *ReplayPlan) Clear(gap Gap) { p.ranges[gap.next].afterFinished = true }
+
+// Clone returns an independent copy of the plan.
+func (p *ReplayPlan) Clone() *ReplayPlan {
+	clone := *p
+	clone.ranges = slices.Clone(p.ranges)
+	return &clone
 }
 
 // Compact merges neighboring offset ranges until at most MaxPlanGaps gaps remain between them. It first closes the

@@ -96,6 +96,7 @@ func newReplayCount(q *broker.Queue, query *admin.MessageQuery) *replayCount {
 }
 
 // countPage fetches the next page of messages to resend, adds them to the totals in c, and returns the page.
+// After an error, c is invalid.
 func (o *Overview) countPage(ctx context.Context, q *broker.Queue, query admin.MessageQuery, c *replayCount) (*broker.Peeked, error) {
 	committed, err := o.broker.Committed(ctx, q) // Read before the page, as ReplayPlan.Add requires.
 	if err != nil {
@@ -125,6 +126,9 @@ func (o *Overview) countPage(ctx context.Context, q *broker.Queue, query admin.M
 			c.risks.MaybeMoved++
 			c.plan.Doubtful = true
 		}
+	}
+	if err := o.clearGaps(ctx, q, query, c.plan); err != nil {
+		return nil, err
 	}
 	c.plan.Compact()
 	if err := checkExact(c.plan); err != nil {

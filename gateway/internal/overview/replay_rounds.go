@@ -74,9 +74,12 @@ func (r *replay) countPage(ctx context.Context, q *broker.Queue, query admin.Mes
 		r.count = newReplayCount(q, &query)
 	}
 	query.Limit = admin.MaxMessageLimit
-	if _, err := r.overview.countPage(ctx, q, query, r.count); err != nil {
+	count := *r.count // A failed page is retried from the same state.
+	count.plan = count.plan.Clone()
+	if _, err := r.overview.countPage(ctx, q, query, &count); err != nil {
 		return err
 	}
+	r.count = &count
 	if r.count.next == "" {
 		r.task.Plan = r.count.plan.String()
 		r.task.ToMove = r.task.Moved + r.count.plan.Count
