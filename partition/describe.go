@@ -127,6 +127,10 @@ func (t *topic) runDescribe(ctx context.Context, d *description) {
 		t.splitLimit = found.splitLimit
 		t.noteLayout(&found)
 		t.install(m)
+		now := time.Now()
+		for id, end := range found.ends {
+			t.timelineOf(id).noteEnd(end, now)
+		}
 	}
 	if t.dead != nil {
 		m, err = nil, t.dead
@@ -199,6 +203,7 @@ func (t *topic) describeOnce(ctx context.Context) (described, error) {
 func (t *topic) install(m *Map) {
 	if t.current != nil && !ydb.SameTopic(t.current.topicID, m.topicID) {
 		t.laneWrites.forget()
+		clear(t.timelines)
 	}
 	t.current = m
 	t.fetched = time.Now()

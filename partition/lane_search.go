@@ -23,8 +23,10 @@ type search struct {
 	// The search covers every message whose sequence number is at least s.number, or whose earliest possible write time
 	// is at least s.since.
 	number, since int64
-	done          bool
-	waiting       bool // the last caller timed out while a read was in progress
+	// first is an offset below which none of the covered messages can be stored; see Lanes.CopyFrom.
+	first   int64
+	done    bool
+	waiting bool // the last caller timed out while a read was in progress
 
 	// scan is the partition reader that all searches share. It sets this field and the next two. A search covers the
 	// messages written before it first used the reader.
@@ -51,6 +53,7 @@ func (s *search) run(ctx context.Context, d *destination, partition int64, name 
 	s.waiting = errors.Is(err, errDetached)
 	if staleOffsets(err) {
 		s.floor = 0
+		s.first = 0
 	}
 	if err != nil {
 		return fmt.Errorf("searching partition %d for written messages: %w", partition, err)
@@ -88,7 +91,7 @@ func (s *search) extend() {
 // widen extends the search back in time if the messages may have been written before the period searched so far.
 func (s *search) widen(messages []Numbered) {
 	number, since := messages[0].Number, messages[0].Since
-	if s.number > 0 && number >= s.number {
+	if s.covers(number) {
 		return
 	}
 	for i := range messages {
@@ -99,6 +102,17 @@ func (s *search) widen(messages []Numbered) {
 		s.done = false
 	}
 	s.number = number
+}
+
+// covers reports whether the search already includes a sequence number.
+func (s *search) covers(number int64) bool { return s.number > 0 && number >= s.number }
+
+// startAt sets the lowest possible offset of the messages that widen is about to add.
+func (s *search) startAt(first int64) {
+	if s.number == 0 || first < s.first {
+		s.first = first
+		s.done = false
+	}
 }
 
 // start returns the write time from which the partition is read, in Unix milliseconds.
@@ -125,6 +139,9 @@ func (l *Lanes) searchAncestor(ctx context.Context, id laneID, messages []Number
 		return l.exclusive.searchAncestor(ctx, &l.destination, l.current, id, messages)
 	}
 	s := l.ancestor(id)
+	if number := messages[0].Number; !s.covers(number) {
+		s.startAt(l.firstPossible(id.partition, number))
+	}
 	s.widen(messages)
 	if at, known := l.current.lastWrites[id.partition]; known && at < s.start() {
 		s.done = true

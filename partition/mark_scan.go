@@ -150,9 +150,10 @@ func (s *markScan) advance(q *search, name string) (*markRead, error) {
 		q.end = s.end
 	}
 	since := q.start()
-	want := stretch{max(q.floor, s.covered.end(since)), toTheEnd, since}
+	floor := max(q.floor, q.first)
+	want := stretch{max(floor, s.covered.end(since)), toTheEnd, since}
 	if q.end != toTheEnd {
-		gap, found := s.covered.gap(stretch{q.floor, q.end, since})
+		gap, found := s.covered.gap(stretch{floor, q.end, since})
 		if !found {
 			q.mark = max(q.mark, s.marks[name])
 			return nil, nil

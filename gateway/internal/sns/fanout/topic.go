@@ -45,6 +45,7 @@ type Entry struct {
 
 // Options configures a Topic. All fields are required.
 type Options struct {
+	Path      string // of the YDB topic that stores the publications
 	Source    Source
 	Budget    *Budget
 	Pool      *partition.Pool

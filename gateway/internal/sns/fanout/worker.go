@@ -55,6 +55,7 @@ func (d *dispatcher) wake(c *cursor) {
 				pool:      o.Pool,
 				source:    d.topic.source,
 				producer:  fmt.Sprintf("sns/%016x/%d", c.ID, d.ID),
+				origin:    o.Path,
 				partition: d.ID,
 				wrote:     o.Wrote,
 				blocks:    c.Blocks,

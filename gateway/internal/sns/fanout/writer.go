@@ -37,6 +37,7 @@ type laneWriter struct {
 	pool      *partition.Pool
 	source    *partition.Source
 	producer  string
+	origin    string // path of the SNS topic
 	partition int64
 	blocks    bool // see Entry.Blocks
 	wrote     func(topic string, partition, offset int64)
@@ -64,6 +65,7 @@ func (w *laneWriter) open(topic string) *partition.Lanes {
 		}
 		w.lanes[topic] = w.pool.Lanes(topic, w.producer)
 		w.lanes[topic].WriteFor(w.source)
+		w.lanes[topic].CopyFrom(w.origin, w.partition)
 	}
 	return w.lanes[topic]
 }

@@ -115,7 +115,7 @@ func TestCopyDoesNotRereadSplitPartitions(t *testing.T) {
 						s.WantDrained("target", history...)
 						splitTarget(s)
 					}
-					testcheck.Elapse(30 * time.Second)
+					testcheck.Elapse(time.Second) // less than the clock skew that a search by time allows for
 
 					reread := countHistoryReads(s)
 					if c.lostAck {
