@@ -129,7 +129,7 @@ func (t *topic) runDescribe(ctx context.Context, d *description) {
 		t.install(m)
 		now := time.Now()
 		for id, end := range found.ends {
-			t.timelineOf(id).noteEnd(end, now)
+			t.timelineOf(id).NoteEnd(end, now)
 		}
 	}
 	if t.dead != nil {

@@ -77,7 +77,7 @@
 // offset lookup, and each attempt to open a lane's session, also has a goroutine. Its caller waits for it, or Close
 // does if the caller has given up. All lanes share one scan of a partition when they search it for earlier writes
 // (mark_scan.go), and Close waits for the scan's reads. A writer that can confirm its ownership rarely needs such a
-// search (lane_exclusive.go). One that copies another topic skips what is older than the original (timeline.go).
+// search (lane_exclusive.go). One that copies another topic skips what is older than the original ([Lanes.CopyFrom]).
 //
 // # Locks
 //
@@ -85,5 +85,5 @@
 // wire.sendMu is held while a request is sent and is taken before producer.mu; no goroutine waits
 // for it while holding another lock. topic.mu is read-locked while messages are placed on producers,
 // and write-locked while the map changes or a producer hands over. This makes the handover atomic
-// for every group. laneSessions.mu, markScan.mu, laneWrites.mu, timeline.mu and exclusive.mu are taken last.
+// for every group. laneSessions.mu, markScan.mu, laneWrites.mu, exclusive.mu and the lock of a timeline are taken last.
 package partition

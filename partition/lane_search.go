@@ -174,3 +174,25 @@ func (l *Lanes) skipInAncestors(ctx context.Context, n *lane) error {
 	}
 	return nil
 }
+
+// origin is the partition whose messages a writer copies. The zero value means none.
+type origin struct {
+	path      string
+	partition int64
+}
+
+// CopyFrom declares that the sequence number of each message is its offset plus one in the given partition of another
+// topic. No writer can store a copy before its original exists. If this pool has written the original or an earlier
+// message, a search for the copy therefore skips what the target is known to have held before that write.
+// Call CopyFrom before the first write.
+func (l *Lanes) CopyFrom(path string, partition int64) { l.origin = origin{path, partition} }
+
+// firstPossible returns an offset of a partition below which no writer can have stored the sequence number or a higher one.
+func (l *Lanes) firstPossible(partition, number int64) int64 {
+	source := l.pool.existing(l.origin.path)
+	if source == nil {
+		return 0
+	}
+	at := source.timeline(nil, l.origin.partition).AbsentAt(number - 1)
+	return l.pool.topic(l.path).timeline(l.current, partition).EndBefore(at)
+}

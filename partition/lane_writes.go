@@ -58,7 +58,7 @@ func (p *Pool) noteUnacknowledged(path string) {
 }
 
 func (t *topic) noteLaneEnd(partition, end int64) {
-	t.timeline(nil, partition).noteEnd(end, time.Now())
+	t.timeline(nil, partition).NoteEnd(end, time.Now())
 	w := &t.laneWrites
 	w.mu.Lock()
 	defer w.mu.Unlock()

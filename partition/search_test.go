@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/codec"
+	"sqsgate/internal/clock"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
@@ -400,5 +402,88 @@ func TestSearchBeginsAfterTheLanesLastWrite(t *testing.T) {
 			r.Errorf("the writer read %d messages, want only that of the other writer", read.Load())
 		}
 		r.wantBesidesHistory(1, 2, 3)
+	})
+}
+
+const originPath = "/local/fixed"
+
+// publish writes the next original, between two pauses that are much shorter than clockSkew.
+func (r laneRig) publish(p *Pool) {
+	testcheck.Sleep(200 * time.Millisecond)
+	testcheck.Must(r, one(r.Context(), p, Topic{Path: originPath}, "", "original").Err)
+	testcheck.Sleep(200 * time.Millisecond)
+}
+
+// A former owner has stored the copies 1 and 2 among other messages, and the target has split. Its successor retries
+// them, beginning with either.
+func TestCopyIsFoundAmongWhatFollowsItsOriginal(t *testing.T) {
+	for name, tt := range map[string]struct {
+		publishesHere bool
+		retries       [][]int
+		first         int64
+	}{
+		"all":                   {true, [][]int{{1, 2, 3}}, 1},
+		"the last":              {true, [][]int{{2, 3}}, 3},
+		"only a new one":        {true, [][]int{{3}}, 5},
+		"a new one, then older": {true, [][]int{{3}, {2}, {1}}, 1},
+		"published elsewhere":   {false, [][]int{{1, 2, 3}}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+				other := r.newPool(Options{})
+				former := other.Lanes(standard.Path, "p")
+				publisher := other
+				if tt.publishesHere {
+					publisher = r.pool
+				}
+				for n := 1; n <= 3; n++ {
+					testcheck.Must(r, one(r.Context(), r.pool, standard, "g", strconv.Itoa(10*n)).Err)
+					r.publish(publisher)
+					if n < 3 {
+						testcheck.Must(r, former.Write(r.Context(), inGroup(lowGroup, n)))
+					}
+				}
+				testcheck.Must(r, r.control.Split(standard.Path, 0))
+
+				l := r.pool.Lanes(standard.Path, "p")
+				l.CopyFrom(originPath, 0)
+				for _, numbers := range tt.retries {
+					settled, err := l.Settled(r.Context(), inGroup(lowGroup, numbers...))
+					testcheck.Must(r, err)
+					for i, n := range numbers {
+						if settled[i] != (n < 3) {
+							r.Errorf("copy %d counts as stored: %v, want %v", n, settled[i], n < 3)
+						}
+					}
+				}
+				if got := l.ancestor(l.current.lanesOf(0)[lowerHalf]).first; got != tt.first {
+					r.Errorf("the search began at offset %d, want %d", got, tt.first)
+				}
+				testcheck.Must(r, l.Write(r.Context(), inGroup(lowGroup, 1, 2, 3)))
+				r.want(1, 2, 3, 10, 20, 30)
+			})
+		})
+	}
+}
+
+func TestTimelineOfARecreatedTopicStartsEmpty(t *testing.T) {
+	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+		testcheck.Must(r, r.pool.Lanes(standard.Path, "p").Write(r.Context(), inGroup(lowGroup, 1, 2)))
+		testcheck.Sleep(time.Second)
+		state := r.pool.topic(standard.Path)
+		old := state.known()
+		end := func(m *Map) int64 { return state.timeline(m, 0).EndBefore(clock.Steady(time.Now())) }
+		ends := []int64{end(old)}
+
+		recreated := *old
+		recreated.topicID += "1"
+		ends = append(ends, end(&recreated))
+		state.mu.Lock()
+		state.install(&recreated)
+		state.mu.Unlock()
+		ends = append(ends, end(&recreated))
+		if want := []int64{2, 0, 0}; !slices.Equal(ends, want) {
+			r.Errorf("the known ends are %v, want %v", ends, want)
+		}
 	})
 }
