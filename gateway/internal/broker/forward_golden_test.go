@@ -95,6 +95,7 @@ func goldenExchanges() []exchange {
 		LagError: "error", Wrote: map[int64]int64{3: 4},
 	}
 	progress := &topics.Progress{Next: map[uint64]map[int64]int64{5: {6: 7}}, Failure: "failure"}
+	denied := map[uint64]*fanout.Status{5: {Failure: "denied", DeadLettersSoon: true}}
 	edit := func(action string, target uint64) operation {
 		picks := []forward.Pick{{Offset: 2, Receives: 3, Target: target}}
 		return operation{kind: opEdit, edit: &forward.Edit{Action: action, Partition: 1, Picks: picks}}
@@ -139,6 +140,7 @@ func goldenExchanges() []exchange {
 		{"search", operation{kind: opPeek, peek: search}, outcome{peeked: page}},
 		{"report", operation{kind: opReport, target: 5}, outcome{report: report}},
 		{"report of progress", operation{kind: opReport}, outcome{report: &topics.Report{Progress: progress}}},
+		{"report of a denial", operation{kind: opReport}, outcome{report: &topics.Report{Statuses: denied}}},
 		{"watch", operation{kind: opWatch, receive: consumer.ReceiveRequest{Wait: time.Second}}, outcome{}},
 		{"watch of a backlog", operation{kind: opWatch, backlog: true, receive: consumer.ReceiveRequest{Wait: time.Second}}, outcome{pending: true}},
 		{"repeat", operation{kind: opRepeat, receive: receive}, received},

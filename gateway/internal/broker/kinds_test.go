@@ -74,7 +74,7 @@ func TestEveryKindIsDescribed(t *testing.T) {
 // A gateway of level 3 must get all that it understands, and nothing else.
 func TestLevelsOfOperations(t *testing.T) {
 	t.Parallel()
-	later := []string{"search", "report", "report of progress", "watch", "watch of a backlog", "repeat", "edit: delete", "edit: redrive", "edit: release", "release rejected"}
+	later := []string{"search", "report", "report of progress", "report of a denial", "watch", "watch of a backlog", "repeat", "edit: delete", "edit: redrive", "edit: release", "release rejected"}
 	whole := new(Queue)
 	shard := &Queue{spec: consumer.Spec{Shard: 1}}
 	for _, e := range goldenExchanges() {

@@ -200,7 +200,7 @@ func (d *delivery) decide(p *Publication, now time.Time) (decided step, err erro
 		case to.Enforced && !confirmed: // the policy may have changed through another gateway
 			return decided, errUnconfirmed
 		case to.denies() && d.retriesDenial(p):
-			return decided, &deniedError{to.Access}
+			return decided, d.denial(to)
 		case to.denies():
 			decided.reason = to.Denial
 			decided.report = to.Report
@@ -248,8 +248,8 @@ func (d *delivery) deadLetter(p *Publication, s *step) error {
 		return unknownQueueError(d.settings.DeadLetters)
 	case to == nil:
 		s.reason = fmt.Errorf("%w; the dead-letter queue does not exist", s.reason)
-	case to.denies() && d.retriesDenial(p):
-		return &deniedError{to.Access}
+	case to.denies() && d.retriesDenial(p) && errors.Is(s.reason, errNoQueue): // Otherwise deliverable messages would wait.
+		return &deniedError{Access: to.Access}
 	case to.denies():
 		s.reason = fmt.Errorf("%w; it cannot go to the dead-letter queue, because %w", s.reason, to.Denial)
 	default:

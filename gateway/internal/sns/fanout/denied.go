@@ -14,7 +14,23 @@ import (
 const deniedAge, deniedRetry = 20 * time.Second, time.Second
 
 // deniedError means that the next message is denied, but is too young to be dead-lettered or dropped.
-type deniedError struct{ Access }
+type deniedError struct {
+	Access
+	// deadLetters means that a dead-letter queue will take the message if the denial lasts.
+	deadLetters bool
+}
+
+// denial returns the error for a young message that the policy of the subscribed queue denies.
+func (d *delivery) denial(queue *Target) error {
+	if d.settings.DeadLetters == "" {
+		return &deniedError{Access: queue.Access}
+	}
+	to, known := d.targets[d.settings.DeadLetters]
+	if !known {
+		return unknownQueueError(d.settings.DeadLetters)
+	}
+	return &deniedError{Access: queue.Access, deadLetters: to != nil && !to.denies()}
+}
 
 func (e *deniedError) Error() string {
 	return fmt.Sprintf("%v; each message is retried until it is %v old", e.Denial, deniedAge)
@@ -31,7 +47,7 @@ func (d *delivery) retriesDenial(p *Publication) bool {
 }
 
 // awaitPolicy pauses after the message at an offset was denied. The subscription counts as failing meanwhile, so no
-// request waits for it.
+// request waits for it, except its removal if a dead-letter queue will take the messages.
 func (w *worker) awaitPolicy(ctx context.Context, offset int64, denied *deniedError) {
 	if offset >= w.unreported {
 		w.unreported = offset + 1

@@ -2,6 +2,7 @@ package fanout
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync/atomic"
@@ -101,6 +102,8 @@ type Status struct {
 	LastRejection string `json:"last_rejection,omitempty"`
 	// Failure is why delivery is stalled.
 	Failure string `json:"failure,omitempty"`
+	// DeadLettersSoon means that Failure is a denial whose messages go to the dead-letter queue within 20 seconds.
+	DeadLettersSoon bool `json:"dead_letters_soon,omitempty"`
 	// Lag counts the pending messages, and Oldest is when the first of them was written.
 	Lag    int64     `json:"lag"`
 	Oldest time.Time `json:"oldest,omitzero"`
@@ -117,6 +120,8 @@ func (s *Subscription) Status() Status {
 	}
 	if err := s.failure.Load(); err != nil {
 		status.Failure = (*err).Error()
+		denied, isDenied := errors.AsType[*deniedError](*err)
+		status.DeadLettersSoon = isDenied && denied.deadLetters
 	}
 	return status
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"math"
+	"math/big"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -60,7 +61,7 @@ func (v scalar) address() (address netip.Addr) {
 	return address
 }
 
-// numberScalar parses a decimal number. A 64-bit integer without an exponent is exact, so that IDs stay distinct. Any
+// numberScalar parses a decimal number. A 64-bit integer is exact, so that IDs stay distinct. Any
 // other number has the precision of a float64, so that it does not matter how many digits a publisher prints.
 func numberScalar(text string) (v scalar, ok bool) {
 	n, err := strconv.ParseFloat(text, 64)
@@ -68,12 +69,25 @@ func numberScalar(text string) (v scalar, ok bool) {
 
 	if math.Abs(n) >= inexactFrom && n >= math.MinInt64 && n <= math.MaxUint64 {
 		if strings.ContainsAny(text, "eExX") {
-			text = strconv.FormatFloat(n, 'f', -1, 64)
+			text = withoutExponent(text, n)
 		}
 		whole, _, _ := strings.Cut(text, ".")
 		v.text = strings.Clone(strings.TrimLeft(whole, "+-0"))
 	}
 	return v, err == nil && !math.IsNaN(n) && !math.IsInf(n, 0)
+}
+
+// maxExactLength bounds the cost of expanding a number's exponent.
+const maxExactLength = 40
+
+// withoutExponent returns the digits of a number whose nearest float64 is n.
+func withoutExponent(text string, n float64) string {
+	if len(text) <= maxExactLength {
+		if exact, ok := new(big.Rat).SetString(text); ok {
+			return new(big.Int).Quo(exact.Num(), exact.Denom()).String()
+		}
+	}
+	return strconv.FormatFloat(n, 'f', -1, 64)
 }
 
 // SameNumber reports whether two numbers in a policy match the same values.

@@ -55,6 +55,9 @@ func (s *Subscription) Matches(p *Publication) bool {
 		return s.Filter.Match(p.Record.Data, nil)
 	}
 	plain, err := c.plainText()
+	if errors.Is(err, errForbiddenCharacters) {
+		plain, err = c.originalBytes(maxDecodedBytes)
+	}
 	if err != nil {
 		return !errors.Is(err, errBinary)
 	}

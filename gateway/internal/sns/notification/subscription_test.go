@@ -243,6 +243,7 @@ func TestBodyFilterAcceptsWhatItCannotExamine(t *testing.T) {
 		"unknown codec":                  {stored(10001, "data"), true},
 		"corrupt":                        {stored(codec.Gzip, "data"), true},
 		"JSON that is not valid text":    {compressed(t, "{\"a\":\"x\",\"b\":\"\uffff\"}"), true},
+		"such JSON that does not match":  {compressed(t, "{\"a\":\"y\",\"b\":\"\uffff\"}"), false},
 		"compressed binary data":         {compressed(t, "\x00"), false},
 		"large binary data":              {stored(codec.Raw, strings.Repeat("\x00", maxEncodedBytes)), false},
 		"large plain text":               {stored(codec.Raw, large("y")), false},

@@ -99,6 +99,17 @@ func TestSubscribeLeavesSessionsForSends(t *testing.T) {
 	s.WantSNS(s.SNSRequest("Subscribe", teststack.SubscribeParams("late", "q")...), "200")
 }
 
+func TestSubscribeCountsThePartitionsOfAnExistingTopic(t *testing.T) {
+	t.Parallel()
+	s := teststack.New(t, withFortySessions(true))
+	s.CreateQueue("q", nil)
+	for _, c := range []struct{ name, want string }{{"first", "200"}, {"second", "403"}} {
+		s.CreateYDBTopic("/local/"+c.name, 8) // 17 sessions
+		s.CreateSNSTopic(c.name, teststack.Attributes{"YdbTopic": c.name})
+		s.WantSNS(s.SNSRequest("Subscribe", teststack.SubscribeParams(c.name, "q")...), c.want)
+	}
+}
+
 func TestSessionLimitDoesNotApplyInProcess(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, withFortySessions(false), func(_ *testing.T, s *teststack.Stack) {

@@ -55,7 +55,7 @@ func (s *Service) Cursors(topic string) (cursors []Cursor) {
 // Finished reports whether a subscription has processed the messages up to the given offsets, by partition, or is failing.
 // In an empty Report, only a subscription that is newer than those messages has finished.
 func (r *Report) Finished(c *Cursor, last map[int64]int64) bool {
-	if status := r.Statuses[c.Incarnation]; status != nil && status.Failure != "" {
+	if status := r.Statuses[c.Incarnation]; status != nil && status.Failure != "" && !status.DeadLettersSoon {
 		return true
 	}
 

@@ -152,6 +152,47 @@ func TestDeniedDeadLetterIsRetried(t *testing.T) {
 	})
 }
 
+func TestDeniedDeadLetterDelaysNoDeliverableMessage(t *testing.T) {
+	t.Parallel()
+	inEnforcingModes(t, func(_ *testing.T, s *teststack.Stack, _ string) {
+		topic := s.CreateSNSTopic("t", nil)
+		s.StoreQueue("q", allowDeliveries())
+		s.StoreQueue("dead", denyDeliveries())
+		s.SubscribeRaw(topic, "q", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
+
+		rejected := codec.Message{Body: []byte("too many attributes")}
+		for _, name := range teststack.Numbers(10, 21) {
+			rejected.Attributes = append(rejected.Attributes, codec.Attribute{Name: "a" + name, DataType: "String", Value: []byte("v")})
+		}
+		s.PublishMessages(topic, rejected, codec.Message{Body: []byte("good")})
+		testcheck.Elapse(time.Second)
+		s.WantDeliveries("t", "q", 1, 0, 0, 1)
+	})
+}
+
+func TestUnsubscribeWaitsForDeniedMessagesOnlyIfTheyBecomeDeadLetters(t *testing.T) {
+	t.Parallel()
+	for deadLetterPolicy, want := range map[string]int{allowDeliveries(): 3, denyDeliveries(): 0} {
+		inEnforcingModes(t, func(t *testing.T, s *teststack.Stack, _ string) {
+			topic := s.CreateSNSTopic("t", nil)
+			s.StoreQueue("closed", denyDeliveries())
+			s.StoreQueue("dead", deadLetterPolicy)
+			sub := s.SubscribeRaw(topic, "closed", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
+			s.Publish(topic, "1", "2", "3")
+			testcheck.Elapse(16 * time.Second)
+
+			began := time.Now()
+			s.WantSNS(snsAs(s, "ADMIN", "Unsubscribe", "SubscriptionArn", teststack.TopicARNPrefix+"t:"+sub.ID), "200")
+			if waited := time.Since(began) > time.Second; waited != (want > 0) {
+				t.Errorf("Unsubscribe took %v for %d dead letters", time.Since(began), want)
+			}
+			if got := receiveNow(s, "dead"); len(got) != want {
+				t.Errorf("the dead-letter queue has %q, want %d messages", got, want)
+			}
+		})
+	}
+}
+
 func TestNoRequestWaitsForADeniedSubscription(t *testing.T) {
 	t.Parallel()
 	inEnforcingModes(t, func(t *testing.T, s *teststack.Stack, _ string) {
