@@ -83,3 +83,6 @@ func checkAttributeValue(a *api.Attribute) error {
 	}
 	return nil
 }
+
+// ValidAttributeName reports whether Publish accepts a message attribute's name.
+func ValidAttributeName(name string) bool { return checkAttributeName(name) == nil }

@@ -53,6 +53,34 @@ func TestSavingAfterBackChangesOnlyWhatWasEdited(t *testing.T) {
 	}
 }
 
+func TestBackKeepsUnsentInput(t *testing.T) {
+	t.Parallel()
+	s := serve(t, storage(t)...)
+	s.create("q", nil)
+	b := newBrowser(t, "http://"+s.Admin, chromedp.Flag("disable-back-forward-cache", true))
+	b.open(200, "/ui/queues/q")
+	b.fill("#send", "body", "draft")
+	b.fill("#tags .inline", "key", "team")
+	b.follow(200, ".tabs [href$=partitions]")
+
+	b.script(`setTimeout(() => history.back())`)
+	b.await(`document.querySelector("#send [name=body]")?.value === "draft"`)
+	b.holds("#tags .inline", "key", "team")
+}
+
+// The form leaves the page before the session is checked, as in a live update, and the check reaches an earlier release.
+func TestFormIsSentDespiteALiveUpdateAndAnOlderGateway(t *testing.T) {
+	t.Parallel()
+	s := serve(t, storage(t)...)
+	s.create("q", nil)
+	b := s.browse()
+	b.open(200, "/ui/queues/q")
+	b.fill("#tags .inline", "key", "team", "value", "shop")
+	b.script(`window.fetch = async () => { document.querySelector("#tags .inline")?.remove(); return new Response("", {status: 404}); }`)
+	b.follow(200, "#tags .inline button")
+	s.expect("ListQueueTags", object{"QueueUrl": "q"}, `"team":"shop"`)
+}
+
 func TestFormsKeepEachOthersInput(t *testing.T) {
 	t.Parallel()
 	s := serve(t, storage(t)...)

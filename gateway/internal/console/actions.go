@@ -41,7 +41,7 @@ func (c *Console) untagQueue(r *http.Request, form input) (string, error) {
 }
 
 func (c *Console) sendMessage(r *http.Request, form input) (string, error) {
-	params := map[string]any{"MessageBody": form.body(), "MessageAttributes": form.messageAttributes()}
+	params := map[string]any{"MessageBody": form.body(), "MessageAttributes": form.messageAttributes(api.ValidAttributeName)}
 	for name, id := range form.messageIDs() {
 		params[name] = id
 	}

@@ -36,6 +36,9 @@ func (c *Console) setAttributes(r *http.Request, form input) (string, error) {
 				form.Set(wasPrefix+a.Name, stored)
 			case a.Name == fieldDeadLetterQueue, a.Name == fieldMaxReceiveCount:
 				redrive = true
+			case a.Name == api.AttrKmsReuse && form.text(a.Name)+form.text(api.AttrKmsKey) == "": // It is hidden with its key.
+			case a.Name == api.AttrPolicy && form.text(a.Name) != "" && !json.Valid([]byte(form.text(a.Name))):
+				form.reject(a.Name, "This is not valid JSON.")
 			case a.Kind == "json":
 				set[a.Name] = form.text(a.Name)
 				_, err := api.CheckQueueAttributes(map[string]string{a.Name: set[a.Name]}, nil, q.FIFO)
@@ -59,11 +62,11 @@ func (c *Console) setAttributes(r *http.Request, form input) (string, error) {
 		c.confirmExpiry(r, form, q, period)
 	}
 
-	if len(set) == 0 {
-		return "", invalid("No attribute was changed.")
-	}
 	if err := form.err(); err != nil {
 		return "", err
+	}
+	if len(set) == 0 {
+		return "", invalid("No attribute was changed.")
 	}
 	return "", c.call(r, "SetQueueAttributes", map[string]any{"Attributes": set})
 }
@@ -97,7 +100,11 @@ func (c *Console) confirmExpiry(r *http.Request, form input, q *admin.Queue, per
 			break
 		}
 		for i := range page.Messages {
-			if page.Messages[i].Sent+seconds*1000 <= page.Time {
+			born := page.Messages[i].Sent
+			if q.FIFO { // The age of a FIFO dead letter counts from its move.
+				born = page.Messages[i].Arrived
+			}
+			if born+seconds*1000 <= page.Time {
 				expiring++
 			}
 		}

@@ -123,7 +123,7 @@ func (in input) messageIDs() map[string]string {
 
 // messageAttributes parses the lines NAME=VALUE and NAME:TYPE=VALUE. A value keeps its spaces. The result has the
 // fields of each attribute, as SQS and SNS name them.
-func (in input) messageAttributes() map[string]map[string]string {
+func (in input) messageAttributes(isValidName func(string) bool) map[string]map[string]string {
 	const field = "attributes"
 	attributes := map[string]map[string]string{}
 	for line := range strings.SplitSeq(in.Get(field), "\n") {
@@ -139,7 +139,7 @@ func (in input) messageAttributes() map[string]map[string]string {
 		valueField := "StringValue"
 		transport := api.Transport(dataType)
 		switch {
-		case !api.ValidAttributeName(name):
+		case !isValidName(name):
 			in.reject(field, "%.64q is not a valid name. Use letters, digits, hyphens, underscores and single periods, without the prefix AWS. or Amazon.", name)
 		case attributes[name] != nil:
 			in.reject(field, "The name %.64q is repeated.", name)

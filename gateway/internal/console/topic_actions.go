@@ -82,7 +82,7 @@ func (c *Console) publish(r *http.Request, form input) (string, error) {
 		params.Set(name, id)
 	}
 	n := 0
-	for name, fields := range form.messageAttributes() {
+	for name, fields := range form.messageAttributes(sns.ValidAttributeName) {
 		n++
 		entry := fmt.Sprintf("MessageAttributes.entry.%d.", n)
 		params.Set(entry+"Name", name)

@@ -85,13 +85,15 @@
   // A form leaves the page only if the gateway responds and the session is valid. Otherwise its input would be lost.
   const send = async (form) => {
     const response = await fetch("./session", { signal: AbortSignal.timeout(20000) }).catch(() => null);
-    const token = response?.headers.get("X-Csrf-Token");
+    // During an upgrade, the response can come from a gateway that lacks the route.
+    const token = response?.status === 404 ? form.elements.csrf.value : response?.headers.get("X-Csrf-Token");
     const signedOut = response?.status === 401;
     if (token || form.elements.do.value === "sign-out") {
       form.elements.csrf.value = token ?? "";
       const drafts = draftsBeside(form);
       form.elements.drafts?.remove();
       if (drafts.length) form.append(Object.assign(document.createElement("input"), { type: "hidden", name: "drafts", value: JSON.stringify(drafts) }));
+      if (!form.isConnected) document.body.append(form); // A live update has replaced it meanwhile.
       form.submit();
       return;
     }

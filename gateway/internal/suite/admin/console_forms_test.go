@@ -107,3 +107,38 @@ func TestConsoleExplainsAStalePreview(t *testing.T) {
 		fail(v, preview, "The queue was deleted and created again", "do", "change", "positions", positions)
 	})
 }
+
+func TestConsoleCountsAFIFODeadLettersAgeFromItsMove(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateQueue("dead.fifo", object{"FifoQueue": "true"})
+		s.CreateQueue("q.fifo", object{"FifoQueue": "true", "RedrivePolicy": teststack.RedrivePolicy("dead.fifo", 1)})
+		s.Call("SendMessage", object{"QueueUrl": "q.fifo", "MessageBody": "m", "MessageGroupId": "g", "MessageDeduplicationId": "d"})
+		s.Receive("q.fifo", nil)
+		testcheck.Elapse(2 * time.Minute)
+		s.Receive("q.fifo", nil)
+		testcheck.Elapse(time.Second)
+
+		s.OpenConsole(console.Options{}).Post("/ui/queues/dead.fifo", "do", "attributes", "MessageRetentionPeriod", "60")
+		s.WantDrained("dead.fifo", "m")
+	})
+}
+
+func TestConsoleAcceptsWhatTheAPIDoes(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", object{"KmsMasterKeyId": "key"})
+		s.SubscribeRaw(s.CreateSNSTopic("t", nil), "q")
+		v := s.OpenConsole(console.Options{})
+
+		v.Post("/ui/topics/t", "do", "publish", "body", "m", "attributes", "AWS.SNS.SMS.SenderID=shop")
+		s.WantDrained("q", "m")
+
+		v.Post("/ui/queues/q", "do", "attributes", "was.KmsMasterKeyId", "key", "was.KmsDataKeyReusePeriodSeconds", "300")
+		s.WantStoredAttribute("q", "KmsMasterKeyId", "")
+
+		if got, want := problemsOf(v, "/ui/queues/q", "do=attributes&Policy={"), "Policy: This is not valid JSON."; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}

@@ -175,7 +175,7 @@ func TestConsoleDoesNotBlameGroupsForAWidePartition(t *testing.T) {
 		testcheck.Must(t, s.Control.Split("/local/q.fifo", 3))
 		testcheck.Must(t, s.Control.Split("/local/q.fifo", 5))
 
-		flood(s, t, url, "", 300, 1, 0)()
+		flood(s, t, url, "", 500, 1, 0)() // Half of them are far more than the wide partition lets wait.
 		s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/q.fifo", raiseMaximum)
 	})
 }
