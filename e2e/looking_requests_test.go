@@ -132,7 +132,11 @@ func wantServed(t *testing.T, address string) {
 	defer func() { _ = response.Body.Close() }() // It was only read.
 
 	body := succeed(io.ReadAll(response.Body))(t)
-	if response.StatusCode != http.StatusOK {
+	want := http.StatusOK
+	if strings.HasSuffix(address, "/ui/session") { // It responds only with a header.
+		want = http.StatusNoContent
+	}
+	if response.StatusCode != want {
 		t.Errorf("GET %s: %s: %s", address, response.Status, abbreviate(string(body)))
 	}
 }
