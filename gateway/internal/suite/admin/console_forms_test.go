@@ -94,7 +94,7 @@ func TestConsoleAsksBeforeMessagesExpire(t *testing.T) {
 
 func TestConsoleExplainsAStalePreview(t *testing.T) {
 	t.Parallel()
-	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
 		u := s.CreateQueue("q", nil)
 		s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "x"})
 		v := s.OpenConsole(console.Options{})
