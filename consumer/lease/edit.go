@@ -162,7 +162,12 @@ func (m *Machine) reveal(p Pick, s status, ref uint32) {
 		m.visibility(p.Offset, p.Receives, 0)
 		return
 	}
+
+	// The deadline 0 erases a rejection. While moves are unfinished, a restart must still know to cancel those behind it.
 	op := Op{Kind: OpHide, Offset: p.Offset}
+	if _, unfinished := m.moves.first(); unfinished && s == held && m.cfg.FIFO {
+		op.Deadline = max(1, m.now)
+	}
 	m.emit(op)
 	if ref == 0 {
 		m.applyHide(op)
@@ -173,7 +178,7 @@ func (m *Machine) reveal(p Pick, s status, ref uint32) {
 	}
 	n := m.ensure(ref)
 	m.detach(n)
-	m.nodes.nodes[n].at = 0
+	m.nodes.nodes[n].at = op.Deadline
 	m.nodes.nodes[n].flags |= nodeForced // The flag makes snapshots keep the node, so a restart does not restore the delay.
 	m.surface(ref)
 }

@@ -210,7 +210,8 @@ func (m *Machine) noteResumed() {
 
 	s.resumed = s.next - 1
 	for _, offset := range sortedKeys(m.ahead.states) {
-		if m.nodes.nodes[m.ahead.states[offset]].flags&nodeForced != 0 {
+		x := &m.nodes.nodes[m.ahead.states[offset]]
+		if x.flags&nodeForced != 0 && x.at != 0 { // See reveal for the deadline 0.
 			s.rejected = append(s.rejected, offset)
 		}
 	}

@@ -21,8 +21,8 @@ const (
 	// session, and in each partition the head, the catch-up reader and a search for deduplication IDs or the end.
 	simReaders = 1 + 3*simPartitions
 	// simLanes bounds a gateway's write sessions of a subscribed queue: two for each pair of a source
-	// partition and an active target partition.
-	simLanes = 2 * simPartitions * (simPartitions - 1)
+	// partition and an active target partition, and each source partition's lane of the default group.
+	simLanes = simPartitions * (2*(simPartitions-1) + 1)
 )
 
 // watchBudgets checks the memory and the streams of every gateway's deliveries until ctx ends.
