@@ -3,7 +3,9 @@ package topics_test
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -15,7 +17,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/codec"
-	"sqsgate/gateway/catalog"
+	"sqsgate/consumer/journal"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/sns/entry"
@@ -26,23 +28,24 @@ import (
 	"sqsgate/topicd"
 )
 
-// conversion is a topic server with a FIFO and a standard SNS topic, whose subscriptions were created
-// before the upgrade.
+// conversion is a topic server with a FIFO and a standard SNS topic, whose subscriptions are stored as
+// release 0.3 stored them.
 type conversion struct {
-	t        *testing.T
-	server   *testserver.Server
-	control  *topicd.Control
-	upgraded atomic.Bool
+	t       *testing.T
+	server  *testserver.Server
+	control *topicd.Control
+	begin   chan struct{} // closed when the conversion may begin
 
 	publisher      *teststack.Stack // has only a pool, so that it outlasts the gateways
 	fifo, standard topics.Topic
 	published      []string // "GROUP/NUMBER"
+	subscriptions  int
 }
 
 func newConversion(t *testing.T) *conversion {
 	// A later version would remove the duplicates itself.
 	server := testserver.Start(t, topicd.Options{Latency: time.Millisecond, Profile: topicd.Profile253})
-	c := &conversion{t: t, server: server, control: server.Control}
+	c := &conversion{t: t, server: server, control: server.Control, begin: make(chan struct{})}
 	pool, err := partition.New(partition.Options{Topics: server.Conn.Topics()})
 	testcheck.Must(t, err)
 	c.publisher = &teststack.Stack{T: t, Pool: pool}
@@ -52,14 +55,75 @@ func newConversion(t *testing.T) *conversion {
 	return c
 }
 
-// start starts a gateway with a simulated link to the topic server.
-func (c *conversion) start() (*teststack.Stack, *teststack.Link) {
-	g := teststack.NewLink()
-	s := teststack.New(c.t, teststack.Options{
-		SharedServer: c.server, Catalog: func(o *catalog.Options) { o.Upgraded = c.upgraded.Load },
-		Link: g,
+// start starts a gateway with a simulated link to the topic server. The link holds the first record of a conversion
+// until c.begin is closed, and then passes each message to inspect.
+func (c *conversion) start(inspect func(ctx context.Context, link *teststack.Link, m any)) *teststack.Stack {
+	link := teststack.NewLink()
+	link.Intercept(func(ctx context.Context, _ string, m any) error {
+		if writesRecord(`"stage":1`)(m) {
+			select {
+			case <-c.begin:
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		}
+		inspect(ctx, link, m)
+		return nil
 	})
-	return s, g
+	return teststack.New(c.t, teststack.Options{SharedServer: c.server, Link: link})
+}
+
+// createTopic creates an SNS topic as release 0.3 did, which gave only a FIFO topic a journal.
+func (c *conversion) createTopic(s *teststack.Stack, name string) topics.Topic {
+	topic := s.CreateSNSTopic(name, nil)
+	if e := topic.Entry; !e.FIFO {
+		s.DropYDBTopic(journal.FlatPath(teststack.StateRoot, strings.TrimPrefix(e.Topic, "/local"), e.Consumer, e.Incarnation))
+	}
+	return topic
+}
+
+// subscribe adds a raw subscription to an empty topic as release 0.3 did: with its own YDB consumer, and without a stage.
+// It returns the subscription's ID.
+func (c *conversion) subscribe(s *teststack.Stack, topic topics.Topic, queue string, attributes teststack.Attributes) string {
+	parent := topic.Entry
+	consumer := entry.NewConsumer()
+	s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: parent.Topic, AddConsumers: []*Ydb_Topic.Consumer{{Name: consumer}}})
+
+	c.subscriptions++
+	bind := object{
+		"v": 1, "op": "bind", "name": entry.Subscription(topic.Name, queue),
+		"incarnation": fmt.Sprint(c.subscriptions), "topic_created": parent.TopicCreated,
+	}
+	set := teststack.Attributes{"RawMessageDelivery": "true"}
+	maps.Copy(set, attributes)
+	create := maps.Clone(bind)
+	maps.Copy(create, object{
+		"op": "create", "time": time.Now().Unix(), "fifo": parent.FIFO, "set": set,
+		"own_journal": true, "flat_journal": true, "id_salt": fmt.Sprint(parent.IDSalt),
+		"sns": object{"topic": strings.TrimPrefix(parent.Topic, "/local/"), "consumer": consumer, "parent": fmt.Sprint(parent.Incarnation)},
+	})
+
+	var records []codec.Record
+	for _, r := range []object{create, bind} {
+		data, err := json.Marshal(r)
+		testcheck.Must(c.t, err)
+		records = append(records, teststack.TextRecord(string(data)))
+	}
+	s.WriteRecords(teststack.StateRoot+"/catalog", 0, "catalog/"+consumer, records...)
+	testcheck.Elapse(100 * time.Millisecond)
+	return entry.ID(consumer)
+}
+
+// wantUnconverted checks that all subscriptions are at the first stage.
+func (c *conversion) wantUnconverted(s *teststack.Stack) {
+	c.t.Helper()
+	var stages []entry.Stage
+	for _, d := range s.Catalog.SNS().Subscriptions(entry.Subscriptions) {
+		stages = append(stages, d.Stage)
+	}
+	if want := slices.Repeat([]entry.Stage{entry.OwnConsumer}, c.subscriptions); !slices.Equal(stages, want) {
+		c.t.Fatalf("the subscriptions have the stages %v, want %v", stages, want)
+	}
 }
 
 // publish writes n publications to both topics, 50 ms apart. The FIFO topic also gets duplicates of new
@@ -126,17 +190,27 @@ func TestConversionSurvivesAKill(t *testing.T) {
 
 func convertWithKill(t *testing.T, begins func(any) bool) {
 	c := newConversion(t)
-	s, link := c.start()
+	var armed, killed atomic.Bool
+	var slowCut sync.Once
+	s := c.start(func(ctx context.Context, link *teststack.Link, m any) {
+		if writesRecord(`"stage":2`)(m) { // batches arrive while the ends have been read and are not recorded
+			slowCut.Do(func() { teststack.Sleep(ctx, 1500*time.Millisecond) })
+		}
+		if armed.Load() && begins != nil && begins(m) {
+			killed.Store(true)
+			link.Cut()
+		}
+	})
 	s.CreateQueue("ordered.fifo", object{"FifoQueue": "true"})
 	for _, queue := range []string{"plain", "events", "undeliverable", "leaving"} {
 		s.CreateQueue(queue, nil)
 	}
-	c.fifo, c.standard = s.CreateSNSTopic("ledger.fifo", nil), s.CreateSNSTopic("events", nil)
-	s.SubscribeRaw(c.fifo, "ordered.fifo")
-	s.SubscribeRaw(c.fifo, "plain") // a standard queue would show a repeated delivery
-	s.SubscribeRaw(c.standard, "events")
-	s.SubscribeRaw(c.standard, "missing", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("undeliverable"))
-	leaving := s.SubscribeRaw(c.standard, "leaving")
+	c.fifo, c.standard = c.createTopic(s, "ledger.fifo"), c.createTopic(s, "events")
+	c.subscribe(s, c.fifo, "ordered.fifo", nil)
+	c.subscribe(s, c.fifo, "plain", nil) // a standard queue would show a repeated delivery
+	c.subscribe(s, c.standard, "events", nil)
+	c.subscribe(s, c.standard, "missing", teststack.Attributes{"RedrivePolicy": teststack.SubscriptionRedrivePolicy("undeliverable")})
+	leaving := c.subscribe(s, c.standard, "leaving", nil)
 	c.publish(10)
 	defer c.control.ThrottleWrites("/local/leaving", time.Second)()
 	var unblock []func()
@@ -147,19 +221,9 @@ func convertWithKill(t *testing.T, begins func(any) bool) {
 	testcheck.Must(t, c.control.Split(c.fifo.Entry.Topic, 0))
 	c.publish(10)
 
-	var killed atomic.Bool
-	var slowCut sync.Once
-	link.Intercept(func(ctx context.Context, _ string, m any) error {
-		if writesRecord(`"stage":2`)(m) { // batches arrive while the ends have been read and are not recorded
-			slowCut.Do(func() { teststack.Sleep(ctx, 1500*time.Millisecond) })
-		}
-		if begins != nil && begins(m) {
-			killed.Store(true)
-			link.Cut()
-		}
-		return nil
-	})
-	c.upgraded.Store(true)
+	c.wantUnconverted(s)
+	armed.Store(true)
+	close(c.begin)
 	c.publish(30)
 	testcheck.Must(t, c.control.Split(c.standard.Entry.Topic, 0))
 	testcheck.Must(t, c.control.Split(c.fifo.Entry.Topic, 1))
@@ -172,9 +236,9 @@ func convertWithKill(t *testing.T, begins func(any) bool) {
 	}
 	if killed.Load() {
 		s.StopCatalog()
-		s, _ = c.start()
+		s = c.start(func(context.Context, *teststack.Link, any) {})
 	}
-	testcheck.Must(t, s.SNS().Unsubscribe(t.Context(), leaving.Topic, leaving.ID))
+	testcheck.Must(t, s.SNS().Unsubscribe(t.Context(), c.standard.Name, leaving))
 	c.publish(40)
 	for _, release := range unblock {
 		release()
@@ -205,23 +269,22 @@ func TestConversionSkipsWhatWasDelivered(t *testing.T) {
 	testsize.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newConversion(t)
-		s, link := c.start()
-		link.Intercept(func(ctx context.Context, _ string, m any) error {
+		s := c.start(func(ctx context.Context, _ *teststack.Link, m any) {
 			if writesRecord(`"stage":2`)(m) { // the topic's consumer opens before the cut is known
 				teststack.Sleep(ctx, time.Second)
 			}
-			return nil
 		})
 		s.CreateQueue("q", nil)
-		topic := s.CreateSNSTopic("t", nil)
-		s.SubscribeRaw(topic, "q", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"new":[true]}`)
+		topic := c.createTopic(s, "t")
+		c.subscribe(s, topic, "q", teststack.Attributes{"FilterPolicyScope": "MessageBody", "FilterPolicy": `{"new":[true]}`})
 		for range 15 {
 			s.Publish(topic, slices.Repeat([]string{"old" + strings.Repeat(" ", 500)}, 1000)...)
 		}
 		testcheck.Elapse(time.Minute)
 		s.Control = c.control
 		read := countPublicationReads(s, "old")
-		c.upgraded.Store(true)
+		c.wantUnconverted(s)
+		close(c.begin)
 		testcheck.Elapse(time.Minute)
 		s.Publish(topic, `{"new":true}`)
 		s.WantDrained("q", `{"new":true}`)
