@@ -41,6 +41,27 @@ func TestPurgeClearsReleasedIDs(t *testing.T) {
 	}
 }
 
+// TestReleasedInterruptedPurge opens a FIFO queue of release 0.5 whose purge has reached only the parent of a split.
+// The children's journals still hold the parent's deduplication IDs.
+func TestReleasedInterruptedPurge(t *testing.T) {
+	testsize.Slow(t)
+	const name = "split.fifo"
+	dir, want := unpackRelease(t, "unfinished-purge")
+	q := want.Queues[name]
+	synctest.Test(t, func(t *testing.T) {
+		testcheck.Sleep(time.Until(want.Written))
+		g := startEmbedded(t, dir)
+		g.checkDeduplication(name, q)
+		g.checkReceives(want, "visible")
+		g.checkClearedIDs(name, everyOther(q.inState("purged"), 0))
+		g.stop()
+
+		g = startEmbedded(t, dir)
+		g.checkDeduplication(name, q)
+		g.checkClearedIDs(name, everyOther(q.inState("purged"), 1))
+	})
+}
+
 // deduplicated returns the sends to a FIFO queue since its last purge.
 func (q releasedQueue) deduplicated() []releasedMessage {
 	return slices.DeleteFunc(slices.Clone(q.Messages), func(m releasedMessage) bool {

@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"log/slog"
+	"path"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,6 +16,7 @@ import (
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
+	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 	"sqsgate/topicd/store"
 )
@@ -41,9 +44,26 @@ func TestServeMarksItsLevel(t *testing.T) {
 		if got := g.process.catalog.RecordedLevel(); got != format.Latest {
 			t.Errorf("the catalog has level %d", got)
 		}
+		g.checkLockout()
 	})
 	if _, err := store.Verify(t.Context(), older); !errors.Is(err, store.ErrVersion) {
 		t.Errorf("after the start: %v", err)
+	}
+}
+
+// checkLockout checks that the last recorded settings name a placeholder consumer. Releases 0.3 and 0.4 ignore the format
+// level, and exit only because that consumer differs from theirs.
+func (g *embeddedGateway) checkLockout() {
+	g.t.Helper()
+	var last struct{ Deployment struct{ Consumer string } }
+	cfg := g.process.cfg
+	log := ydb.SourceOf(g.process.conn.Topics(), path.Join(cfg.Database, cfg.StateRoot, "catalog"), 0)
+	testcheck.Must(g.t, log.Tail(g.t.Context(), 0, time.UnixMilli(0), func(m *ydb.Message) {
+		testcheck.Must(g.t, json.Unmarshal(m.Data, &last)) // a record without settings changes nothing
+	}))
+
+	if got := last.Deployment.Consumer; got != "THE-DEPLOYMENT-IS-UPGRADED-AND-NEEDS-A-NEWER-SQSGATE" {
+		g.t.Errorf("the recorded consumer is %q, want the placeholder", got)
 	}
 }
 

@@ -2,21 +2,71 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"path"
+	"slices"
+	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 )
 
 // releasedReplay is a replay in expected.json. It was running when the release stopped.
 type releasedReplay struct {
 	ID, Queue, To string
 	Bodies        []string // all that it must send, in order; the release has sent the first ones
+}
+
+// TestReleasedMoves opens moves that release 0.3 has begun: dead letters that their queues have not accepted, and a move
+// task whose first copies are stored but not journaled. Only the old producer IDs reveal those copies as duplicates.
+func TestReleasedMoves(t *testing.T) {
+	testsize.Slow(t)
+	dir, want := unpackRelease(t, "unfinished-moves")
+	synctest.Test(t, func(t *testing.T) {
+		testcheck.Sleep(time.Until(want.Written))
+		g := startEmbedded(t, dir)
+		for _, source := range []string{"jobs", "jobs.fifo"} { // A request loads the queue, which resumes its moves.
+			if got := g.drain(source); len(got) > 0 {
+				t.Errorf("%s delivered the dead letters %+v", source, got)
+			}
+		}
+		testcheck.Sleep(2 * time.Minute)
+
+		var tasks struct{ Results []struct{ Status string } }
+		g.call("ListMessageMoveTasks", "", map[string]any{"SourceArn": "arn:aws:sqs:us-east-1:000000000000:parked"}, &tasks)
+		if len(tasks.Results) != 1 || tasks.Results[0].Status != "COMPLETED" {
+			t.Errorf("the move tasks are %+v, want a completed one", tasks.Results)
+		}
+		if got := g.process.catalog.RecordedLevel(); got != format.Latest {
+			t.Errorf("the catalog has level %d after the task", got)
+		}
+
+		for name, q := range want.Queues {
+			var sent, got []string
+			for _, m := range q.inState("visible") {
+				sent = append(sent, fmt.Sprint(m.Send["MessageBody"]))
+			}
+			for _, m := range g.drain(name) {
+				got = append(got, m.Body)
+			}
+			if path.Ext(name) != ".fifo" {
+				slices.Sort(sent)
+				slices.Sort(got)
+			}
+			if diff := cmp.Diff(sent, got); diff != "" {
+				t.Errorf("messages of %s (-want +got):\n%s", name, diff)
+			}
+		}
+	})
 }
 
 // checkReplays checks that the replays resume, and that each target gets every message once and in order.

@@ -1,20 +1,29 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"maps"
 	"math"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/internal/sns/entry"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 )
 
@@ -29,6 +38,70 @@ type (
 	// releasedExchange is a form-encoded request and the release's XML response.
 	releasedExchange struct{ Request, Response string }
 )
+
+// TestReleasedBacklogs opens subscriptions of release 0.3 at each stage of their conversion. Each has more undelivered
+// publications than its consumer forwards at a time, and gets further ones while it is converted.
+func TestReleasedBacklogs(t *testing.T) {
+	testsize.Long(t)
+	for archive, stage := range map[string]entry.Stage{
+		"unfinished-backlog": entry.OwnConsumer,
+		"unfinished-frozen":  entry.Frozen,
+		"unfinished-cut":     entry.Cut,
+	} {
+		t.Run(archive, func(t *testing.T) {
+			dir, want := unpackRelease(t, archive)
+			if got := lastLoggedStage(t, dir); got != stage {
+				t.Fatalf("the archive has the stage %v, want %v", got, stage)
+			}
+
+			synctest.Test(t, func(t *testing.T) {
+				testcheck.Sleep(time.Until(want.Written))
+				g := startEmbedded(t, dir)
+				g.publishToBacklogs(want.SNS, "during")
+				g.checkTopics(want.SNS)
+				testcheck.Sleep(time.Minute)
+				g.checkCursors(want.SNS)
+				g.stop()
+
+				g = startEmbedded(t, dir)
+				for name := range want.SNS.Deliveries {
+					want.SNS.Deliveries[name] = nil
+				}
+				g.publishToBacklogs(want.SNS, "after")
+				g.checkTopics(want.SNS)
+			})
+		})
+	}
+}
+
+// lastLoggedStage returns the highest conversion stage in the write-ahead logs of a data directory.
+func lastLoggedStage(t *testing.T, dir string) (last entry.Stage) {
+	t.Helper()
+	logs, err := filepath.Glob(filepath.Join(dir, "*.log"))
+	testcheck.Must(t, err)
+	for _, name := range logs {
+		log, err := os.ReadFile(name)
+		testcheck.Must(t, err)
+		for stage := last + 1; stage <= entry.Cursor; stage++ {
+			if bytes.Contains(log, []byte(`"stage":`+strconv.Itoa(int(stage)))) {
+				last = stage
+			}
+		}
+	}
+	return last
+}
+
+// publishToBacklogs publishes one message to both topics of TestReleasedBacklogs, and adds it to the expected deliveries.
+func (g *embeddedGateway) publishToBacklogs(want releasedTopics, label string) {
+	g.t.Helper()
+	body := `{"n":"` + label + `"}`
+	publish := "Action=Publish&Message=" + body + "&TopicArn=arn:aws:sns:us-east-1:000000000000:news"
+	g.callSNS(publish)
+	g.callSNS(publish + ".fifo&MessageGroupId=group&MessageDeduplicationId=" + label)
+	for name, bodies := range want.Deliveries {
+		want.Deliveries[name] = append(bodies, body)
+	}
+}
 
 // checkTopics compares the topics and subscriptions, retries the FIFO publications, and checks that
 // each queue gets its publications exactly once.
@@ -61,7 +134,7 @@ func (g *embeddedGateway) checkDeliveries(want releasedTopics) {
 	g.t.Helper()
 	for name, bodies := range want.Deliveries {
 		var got []string
-		for _, m := range g.drain(name) {
+		for _, m := range g.drainAtLeast(name, len(bodies)) {
 			notification := struct{ Message string }{m.Body} // a raw delivery has no such field
 			if err := json.Unmarshal([]byte(m.Body), &notification); err != nil {
 				g.t.Fatalf("%s delivered %s: %v", name, m.Body, err)
@@ -76,6 +149,37 @@ func (g *embeddedGateway) checkDeliveries(want releasedTopics) {
 			g.t.Errorf("publications in %s (-want +got):\n%s", name, diff)
 		}
 	}
+}
+
+// drainAtLeast receives and deletes messages until a queue is empty. It waits for the given number, unless none arrives
+// for 20 seconds.
+func (g *embeddedGateway) drainAtLeast(name string, count int) (all []delivery) {
+	g.t.Helper()
+	for len(all) <= 2*count {
+		wait := 20
+		if len(all) >= count {
+			wait = 1
+		}
+		var out struct {
+			Messages []struct{ MessageID, Body, ReceiptHandle string }
+		}
+		g.call("ReceiveMessage", name, map[string]any{"MaxNumberOfMessages": 10, "WaitTimeSeconds": wait}, &out)
+		if len(out.Messages) == 0 {
+			break
+		}
+
+		var entries []map[string]string
+		for i, m := range out.Messages {
+			all = append(all, delivery{MessageID: m.MessageID, Body: m.Body})
+			entries = append(entries, map[string]string{"Id": strconv.Itoa(i), "ReceiptHandle": m.ReceiptHandle})
+		}
+		var deleted struct{ Failed []any }
+		g.call("DeleteMessageBatch", name, map[string]any{"Entries": entries}, &deleted)
+		if len(deleted.Failed) > 0 {
+			g.t.Fatalf("deleting from %s: %v", name, deleted.Failed)
+		}
+	}
+	return all
 }
 
 func (g *embeddedGateway) callSNS(form string) string {

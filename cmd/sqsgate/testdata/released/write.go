@@ -6,6 +6,7 @@
 //
 // The archive holds the directory as data/, and expected.json with what the binary reported about
 // its queues, messages, SNS topics and replays. Add an archive for each release, and never replace one.
+// write_unfinished.go describes the archives named unfinished-*.zip.
 package main
 
 import (
@@ -52,6 +53,7 @@ type (
 
 type writer struct {
 	release
+	dir       string                             // becomes the archive
 	addresses struct{ SQS, Admin, Topic string } // of the running binary
 }
 
@@ -59,15 +61,13 @@ func main() {
 	dir, err := os.MkdirTemp("", "released-")
 	must(err)
 	defer func() { must(os.RemoveAll(dir)) }()
-	w := &writer{release: release{Queues: map[string]*queue{}, SNS: fanOut{Deliveries: map[string][]string{}}}}
-	// A graceful stop writes snapshots, and the next start moves them into tables. A kill leaves journal
-	// records in the write-ahead log.
-	w.session(dir, "stopped", syscall.SIGTERM)
-	w.session(dir, "killed", syscall.SIGKILL)
-	w.Written = time.Now().UTC()
-	if blobs, _ := filepath.Glob(filepath.Join(dir, "data", "*.blob")); len(blobs) == 0 {
-		panic("the directory has no blob file")
+	w := &writer{dir: dir, release: release{Queues: map[string]*queue{}, SNS: fanOut{Deliveries: map[string][]string{}}}}
+	if write, found := unfinished[filepath.Base(os.Args[2])]; found {
+		write(w)
+	} else {
+		w.writeRelease()
 	}
+	w.Written = time.Now().UTC()
 
 	expected, err := json.MarshalIndent(w.release, "", "  ")
 	must(errors.Join(err, os.WriteFile(filepath.Join(dir, "expected.json"), expected, 0o600)))
@@ -76,10 +76,20 @@ func main() {
 	must(errors.Join(z.AddFS(os.DirFS(dir)), z.Close(), os.WriteFile(os.Args[2], archive.Bytes(), 0o644)))
 }
 
-// session starts the binary, fills queues whose names begin with prefix, and ends it with the signal.
-func (w *writer) session(dir, prefix string, end syscall.Signal) {
-	ready := filepath.Join(dir, "ready.json")
-	cmd := exec.Command(os.Args[1], "serve", "--data-dir", filepath.Join(dir, "data"), "--ready-file", ready, "--log-level", "warn",
+// writeRelease stores every kind of data. A graceful stop writes snapshots, and the next start moves them into tables.
+// A kill leaves journal records in the write-ahead log.
+func (w *writer) writeRelease() {
+	w.session(os.Args[1], syscall.SIGTERM, func() { w.fillAll("stopped") })
+	w.session(os.Args[1], syscall.SIGKILL, func() { w.fillAll("killed") })
+	if blobs, _ := filepath.Glob(filepath.Join(w.dir, "data", "*.blob")); len(blobs) == 0 {
+		panic("the directory has no blob file")
+	}
+}
+
+// session starts the binary, calls work, and ends the binary with the signal.
+func (w *writer) session(binary string, end syscall.Signal, work func()) {
+	ready := filepath.Join(w.dir, "ready.json")
+	cmd := exec.Command(binary, "serve", "--data-dir", filepath.Join(w.dir, "data"), "--ready-file", ready, "--log-level", "warn",
 		"--topicd-write-quota", "enforce", // see slowQueue
 		"--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--topic-listen", "127.0.0.1:0")
 	cmd.Stderr = os.Stderr
@@ -93,7 +103,11 @@ func (w *writer) session(dir, prefix string, end syscall.Signal) {
 		data, err := os.ReadFile(ready)
 		return err == nil && json.Unmarshal(data, &w.addresses) == nil
 	})
+	work()
+}
 
+// fillAll fills queues whose names begin with prefix.
+func (w *writer) fillAll(prefix string) {
 	w.fill(prefix, "", object{}, 1)
 	w.fill(prefix, ".fifo", object{}, 1)
 	w.fillShards(prefix+"-sharded", "", object{})
