@@ -253,31 +253,3 @@ export AWS_SHARED_CREDENTIALS_FILE=profiles AWS_ACCESS_KEY_ID=test AWS_SECRET_AC
 	wantPublished(t, existingQueue(t, to, "orders.fifo"), []int{3}, 1)
 	existingQueue(t, from, "orders.fifo").WantNone(0)
 }
-
-// TestManualGoesBackAcrossALevel follows the procedure with the latest release, unless this run builds one of a lower level.
-func TestManualGoesBackAcrossALevel(t *testing.T) {
-	earlier := latestRelease
-	if protocol7Release.isTested() {
-		earlier = protocol7Release
-	}
-	d := newEmptyDatabase(t)
-	released := releasedBinary(t, earlier.commit)
-	t.Parallel()
-
-	commands := sectionCommands(t, "upgrading-early-releases.md", "Across a level on YDB", 2)
-	d.StartGateway()
-	defineShop(t, d)
-	existingQueue(t, d, "orders.fifo").ReceiveOne()
-
-	u := newImportTerminal(t, d)
-	u.run(commands[0])
-	succeed(d.SQS(t).DeleteQueue(t.Context(), &sqs.DeleteQueueInput{QueueUrl: existingQueue(t, d, "jobs").URL}))(t)
-	d.stopGateways(t)
-	dropFeedConsumer(t, d)
-	testcheck.Must(t, d.YDB(t).Topic().Drop(t.Context(), "sqsgate/catalog"))
-
-	u.install("sqsgate", released)
-	u.serveOn(d, commands[1])
-	wantShop(t, d)
-	wantPublished(t, existingQueue(t, d, "orders.fifo"), []int{3}, 1)
-}

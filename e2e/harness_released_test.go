@@ -10,41 +10,11 @@ import (
 	"runtime"
 	"testing"
 
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 )
 
-// release is a released version of sqsgate.
-type release struct {
-	commit string
-	level  format.Level // the highest that it supports
-}
-
-// This version must replace the gateways of these releases one at a time.
-var (
-	latestRelease    = release{"fcfbfd46", format.Bounds}
-	release017       = release{"18ef2049", format.Bounds} // the tenth with protocol 8
-	release016       = release{"ba8237ec", format.Bounds} // the ninth with protocol 8
-	release015       = release{"68e0af75", format.Bounds} // the eighth with protocol 8
-	release014       = release{"99b5e7fd", format.Bounds} // the seventh with protocol 8
-	release013       = release{"8dba1fa1", format.Bounds} // the sixth with protocol 8
-	release012       = release{"cac85294", format.Bounds} // the fifth with protocol 8
-	release011       = release{"b7d56747", format.Bounds} // the fourth with protocol 8
-	release010       = release{"8f7ee287", format.Bounds} // the third with protocol 8
-	release09        = release{"04349f1a", format.Bounds} // the second with protocol 8
-	protocol8Release = release{"f6a11395", format.Bounds}
-	protocol7Release = release{"cc37f734", format.DefaultGroups}
-	protocol6Release = release{"ae50e20a", format.Generations}
-	protocol5Release = release{"f51f5a36", format.Ranges}
-	protocol4Release = release{"28a8a19", format.Cursors}
-	protocol3Release = release{"42b783e", format.Settings} // has neither shards nor cursors
-)
-
-// isTested reports whether this run builds and starts the release. Each takes about a minute, so a run with one
-// gateway tests only the oldest and the latest.
-func (r release) isTested() bool {
-	return r == latestRelease || r == protocol3Release || gateways() > 1
-}
+// latestRelease is the commit of the release whose gateways this version must replace one at a time.
+const latestRelease = "fcfbfd46"
 
 // releasedBinary returns the sqsgate of a released commit. Unless bin/sqsgate-COMMIT exists, it is built from the git history once, and kept
 // in the user's cache for all checkouts. Call it before t.Parallel, so that the build slows no other test.

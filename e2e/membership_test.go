@@ -3,22 +3,13 @@
 package e2e
 
 import (
-	"context"
 	"fmt"
 	"net"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/sqs"
-	sdk "github.com/ydb-platform/ydb-go-sdk/v3"
-	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
-	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
-	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicwriter"
-
 	"sqsgate/internal/testcheck"
-	"sqsgate/members"
 )
 
 // serve starts a gateway with the given flags and no others.
@@ -84,75 +75,4 @@ func TestMisconfiguredGatewaysStayOut(t *testing.T) {
 		testcheck.Eventually(t, 10*time.Second, fmt.Sprintf("%s reports %q", name, c.reason), func() bool { return strings.Contains(f.notReady(name), c.reason) })
 	}
 	f.agree(3)
-}
-
-// A gateway creates no queue and is not ready while one of the previous version writes heartbeats.
-func TestUpgradeWaitsForEarlierGateways(t *testing.T) {
-	t.Parallel()
-	f, _ := newEmptyFleet(t)
-	leave := writeHeartbeats(t, f.dsn)
-
-	if _, err := f.serve("new", "--request-timeout=1s"); err != nil {
-		t.Fatal(err)
-	}
-	if why := f.notReady("new"); !strings.Contains(why, `earlier version have stopped: ["old"]`) {
-		t.Errorf("not ready because of %q", why)
-	}
-	create := func() error {
-		_, err := f.at("new").CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: aws.String("q")})
-		return err
-	}
-	if err := create(); err == nil || !strings.Contains(err.Error(), "ServiceUnavailable") {
-		t.Errorf("CreateQueue beside an earlier version: %v", err)
-	}
-	leave()
-	testcheck.Eventually(t, 20*time.Second, "the gateway serves", func() bool { return f.notReady("new") == "" && create() == nil })
-}
-
-// writeHeartbeats imitates a gateway of the previous version, until leave is called.
-func writeHeartbeats(t *testing.T, dsn string) (leave func()) {
-	t.Helper()
-	const log = "/local/sqsgate/gateways"
-	driver, err := sdk.Open(t.Context(), dsn)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = driver.Close(context.Background()) })
-	if err := driver.Scheme().MakeDirectory(t.Context(), "/local/sqsgate"); err != nil {
-		t.Fatal(err)
-	}
-	if err := driver.Topic().Create(t.Context(), log); err != nil {
-		t.Fatal(err)
-	}
-	writer, err := driver.Topic().StartWriter(log, topicoptions.WithWriterWaitServerAck(true), topicoptions.WithWriterCodec(topictypes.CodecRaw))
-	if err != nil {
-		t.Fatal(err)
-	}
-	write := func(kind members.Kind) {
-		data, err := members.Record{Kind: kind, Member: members.ID{1}, Name: "old", Peer: "old:1", Protocols: members.Protocols{Min: 2, Max: 2}}.Append(nil)
-		if err == nil {
-			err = writer.Write(context.Background(), topicwriter.Message{Data: strings.NewReader(string(data))})
-		}
-		if err != nil {
-			t.Error(err)
-		}
-	}
-	write(members.Join)
-	ctx, cancel := context.WithCancel(t.Context())
-	left := make(chan struct{})
-	go func() {
-		defer close(left)
-		tick := time.NewTicker(200 * time.Millisecond)
-		defer tick.Stop()
-		for ; ctx.Err() == nil; <-tick.C {
-			write(members.Beat)
-		}
-		write(members.Leave)
-	}()
-	leave = func() {
-		cancel()
-		<-left
-	}
-	t.Cleanup(leave)
-	return leave
 }

@@ -29,7 +29,6 @@ func sendRequest(q *Queue, id string) *sqs.SendMessageInput {
 }
 
 // whileUnavailable repeats a request that fails because gateways are being replaced, for at most five minutes.
-// New gateways reject the purge of a busy FIFO queue until the upgrade is complete.
 func whileUnavailable[In, Out any](ctx context.Context, request func(context.Context, In) (Out, error), in In) (Out, error) {
 	deadline := time.Now().Add(5 * time.Minute)
 	for {
@@ -81,17 +80,6 @@ func (q *splitQueue) purge() {
 	succeed(q.PurgeQueue(q.t.Context(), &sqs.PurgeQueueInput{QueueUrl: q.URL}))(q.t)
 	q.purged = q.sent
 	q.sent = map[string]string{}
-}
-
-// wantPurgeRejected checks that the queue, which has recent messages, cannot be purged below format level 6.
-// It asks a new gateway, because a released one does not know the error's text.
-func (q *splitQueue) wantPurgeRejected(upgraded *proc) {
-	q.t.Helper()
-	_, err := q.json.PurgeQueue(q.t.Context(), &sqs.PurgeQueueInput{QueueUrl: q.URL}, atGateway(upgraded))
-	wantCode(q.t, "purging "+q.topic+" below the latest format level", err, "ServiceUnavailable")
-	if !strings.Contains(err.Error(), "format level 6") {
-		q.t.Errorf("the error %q does not name the upgrade", err)
-	}
 }
 
 // atGateway sends a request to one gateway of a deployment.

@@ -3,117 +3,31 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
-	"regexp"
-	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 )
-
-// needsNewer is in the error of a gateway of protocol 3 or 4 that finds a higher format level.
-const needsNewer = "NEEDS-A-NEWER-SQSGATE"
 
 // TestRollingUpgrade replaces three gateways of the latest release one at a time, while cursors deliver to
 // sharded queues and one subscription lags. Before each replacement, FIFO queues split with a message of every
 // group in flight. Every queue must get each message once, and every FIFO group must stay in order. Deduplication
-// IDs must last across a replacement, unless a purge has cleared them.
+// IDs must last across a replacement, unless a purge has cleared them. All gateways must report the same sequence numbers.
 func TestRollingUpgrade(t *testing.T) {
-	testRollingUpgrade(t, latestRelease, "format level")
-}
-
-// TestRollingUpgradeFromRelease017 tests a rolling upgrade from release 0.17.
-func TestRollingUpgradeFromRelease017(t *testing.T) {
-	testRollingUpgrade(t, release017, "format level")
-}
-
-// TestRollingUpgradeFromRelease016 tests a rolling upgrade from release 0.16.
-func TestRollingUpgradeFromRelease016(t *testing.T) {
-	testRollingUpgrade(t, release016, "format level")
-}
-
-// TestRollingUpgradeFromRelease015 tests a rolling upgrade from release 0.15.
-func TestRollingUpgradeFromRelease015(t *testing.T) {
-	testRollingUpgrade(t, release015, "format level")
-}
-
-// TestRollingUpgradeFromRelease014 tests a rolling upgrade from release 0.14.
-func TestRollingUpgradeFromRelease014(t *testing.T) {
-	testRollingUpgrade(t, release014, "format level")
-}
-
-// TestRollingUpgradeFromRelease013 tests a rolling upgrade from release 0.13.
-func TestRollingUpgradeFromRelease013(t *testing.T) {
-	testRollingUpgrade(t, release013, "format level")
-}
-
-// TestRollingUpgradeFromRelease012 tests a rolling upgrade from release 0.12.
-func TestRollingUpgradeFromRelease012(t *testing.T) {
-	testRollingUpgrade(t, release012, "format level")
-}
-
-// TestRollingUpgradeFromRelease011 tests a rolling upgrade from release 0.11.
-func TestRollingUpgradeFromRelease011(t *testing.T) {
-	testRollingUpgrade(t, release011, "format level")
-}
-
-// TestRollingUpgradeFromRelease010 tests a rolling upgrade from release 0.10.
-func TestRollingUpgradeFromRelease010(t *testing.T) {
-	testRollingUpgrade(t, release010, "format level")
-}
-
-// TestRollingUpgradeFromRelease09 tests a rolling upgrade from release 0.9.
-func TestRollingUpgradeFromRelease09(t *testing.T) {
-	testRollingUpgrade(t, release09, "format level")
-}
-
-// TestRollingUpgradeFromProtocol8 tests a rolling upgrade from the first release that speaks peer protocol 8.
-func TestRollingUpgradeFromProtocol8(t *testing.T) {
-	testRollingUpgrade(t, protocol8Release, "format level")
-}
-
-// TestRollingUpgradeFromProtocol7 tests a rolling upgrade of gateways that speak peer protocol 7.
-func TestRollingUpgradeFromProtocol7(t *testing.T) {
-	testRollingUpgrade(t, protocol7Release, "format level")
-}
-
-// TestRollingUpgradeFromProtocol6 tests a rolling upgrade of gateways that speak peer protocol 6.
-func TestRollingUpgradeFromProtocol6(t *testing.T) {
-	testRollingUpgrade(t, protocol6Release, "format level")
-}
-
-// TestRollingUpgradeFromProtocol5 tests a rolling upgrade of gateways that speak peer protocol 5.
-func TestRollingUpgradeFromProtocol5(t *testing.T) {
-	testRollingUpgrade(t, protocol5Release, "format level")
-}
-
-// TestRollingUpgradeFromProtocol4 tests a rolling upgrade of gateways that speak peer protocol 4.
-func TestRollingUpgradeFromProtocol4(t *testing.T) {
-	testRollingUpgrade(t, protocol4Release, needsNewer)
-}
-
-// testRollingUpgrade upgrades from a release. If that raises the format level, the release's gateways must
-// afterwards exit with the given reason. Otherwise they must still be able to join.
-func testRollingUpgrade(t *testing.T, from release, reason string) {
-	if !from.isTested() {
-		t.Skip("make e2e GATEWAYS=3 runs the test")
-	}
 	if cluster() != "" {
 		t.Skip("the test needs a topic server of its own")
 	}
-	released := releasedBinary(t, from.commit)
+	released := releasedBinary(t, latestRelease)
 	t.Parallel()
-	awaitUpgradeSlot(t)
-	d := newGatewaysOf(t, released)
+	d := newGatewaysOf(t, released, 3)
 	db := d.YDB(t)
 	a := d.Actions(t, jsonProtocol)
 	hidden := attributes{"VisibilityTimeout": "600"}
@@ -139,10 +53,8 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 	stopEvents := publishEvents(events)
 	retried := a.Create(t, "retried.fifo", hidden, shards, groupScope, splittable)
 	stopRetries := sendTwice(t, retried)
-	stopPurges := func() {}
-	if from.level >= format.Ranges { // In earlier releases, a purge during a failover can lose a send.
-		stopPurges = purgeAndReuse(t, a.Create(t, "reused.fifo", attributes{"VisibilityTimeout": "1"}, shards, groupScope))
-	}
+	stopPurges := purgeAndReuse(t, a.Create(t, "reused.fifo", attributes{"VisibilityTimeout": "1"}, shards, groupScope))
+	numbered := a.Create(t, "numbered.fifo", hidden, shards, groupScope)
 	newSplitQueues := func(prefix string) []*splitQueue {
 		return []*splitQueue{
 			newSplitQueue(t, db, a, prefix+".fifo"),
@@ -168,12 +80,8 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 			q.wantBlocked()
 		}
 		emptied.sendAndDelete()
-		if from == protocol4Release {
-			for _, q := range append([]*splitQueue{emptied}, queues...) {
-				q.forgetUnmarkedSends()
-			}
-		}
 		d.replaceMember(t, i, binary)
+		wantSameSequenceNumbers(t, d, numbered, fmt.Sprint("replaced-", i))
 		emptied.wantDeduplicated()
 		emptied.WantNone(0)
 		for _, q := range queues {
@@ -189,27 +97,14 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 			splitEarly(t, db, "retried.fifo")
 		}
 		if i == 1 {
-			_, err := emptied.json.CreateQueue(t.Context(), receiveOnly, atGateway(d.member(i)))
-			if from.level >= format.DefaultGroups {
-				testcheck.Must(t, err)
-			} else if err == nil || !strings.Contains(err.Error(), "every gateway is upgraded") {
-				t.Errorf("creating a receive-only queue beside an old gateway: %v", err)
-			}
-
+			succeed(emptied.json.CreateQueue(t.Context(), receiveOnly, atGateway(d.member(i))))(t)
 			sharded := queues[1] // Two of its shards have new owners.
-			if from.level < format.Generations {
-				sharded.wantPurgeRejected(d.member(i))
-			} else {
-				sharded.purge()
-				sharded.wantCleared(0)
-			}
+			sharded.purge()
+			sharded.wantCleared(0)
 		}
 		drained = append(drained, queues...)
 	}
 
-	if from.level < format.Latest {
-		d.awaitLatestLevel(t)
-	}
 	for _, q := range slices.Concat(purged, drained[len(drained)-2:], []*splitQueue{emptied}) {
 		q.wantDeduplicated()
 		q.purge()
@@ -240,8 +135,8 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 	wantEvents(t, fast, acknowledged)
 	wantEvents(t, slow, acknowledged)
 
-	// An owner can be replaced before it has committed a drained queue: release 0.4 takes five seconds for each
-	// generation of partitions. The next owner finishes the commits once a request has loaded the queue.
+	// An owner can be replaced before it has committed a drained queue. The next owner finishes the commits once a
+	// request has loaded the queue.
 	for _, q := range drained {
 		q.WantNone(0)
 	}
@@ -249,134 +144,83 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 		testcheck.Eventually(t, time.Minute, "the commits of all partitions of "+q.topic, q.isCommitted)
 	}
 
-	if from.level < format.Latest {
-		d.wantRejected(t, released, reason, "beside the new ones")
-		return
-	}
-
+	// A gateway of the release can restart late, and take over journals that this version has written.
 	emptied.purge()
 	emptied.wantCleared(2) // The earlier IDs can have expired while the queues were drained.
 	d.setMember(3, succeed(d.launchMember(released, 3))(t))
 	emptied.wantDeduplicated()
 }
 
-// TestRollingUpgradeFromProtocol3 replaces three gateways of peer protocol 3 one at a time, while topics fan out,
-// one subscription lags, and dead letters move. Every subscription must end as a cursor, and every queue must
-// get each publication once. Deduplication IDs must last across a replacement, unless a purge has cleared them.
-func TestRollingUpgradeFromProtocol3(t *testing.T) {
+// wantSameSequenceNumbers sends a message to each group of an empty FIFO queue, repeats each send at the other gateways,
+// and receives at all of them. Every response must have the message's one sequence number, and no two messages the same.
+func wantSameSequenceNumbers(t *testing.T, d *Deployment, q *Queue, label string) {
+	t.Helper()
+	sent := map[string]string{} // the sequence numbers by deduplication ID
+	unique := map[string]bool{}
+	for group := range splitQueueGroups {
+		id := fmt.Sprint(group, "/", label)
+		for turn := range 3 {
+			gateway := (group + turn) % 3
+			send := func(ctx context.Context, in *sqs.SendMessageInput) (*sqs.SendMessageOutput, error) {
+				return q.json.SendMessage(ctx, in, atGateway(d.member(gateway)))
+			}
+			number := *succeed(whileUnavailable(t.Context(), send, sendRequest(q, id)))(t).SequenceNumber
+			if turn == 0 {
+				sent[id] = number
+				unique[number] = true
+			}
+			wantEqual(t, fmt.Sprintf("SequenceNumber of %s at gateway %d", id, gateway), number, sent[id])
+		}
+	}
+	wantEqual(t, "distinct sequence numbers", len(unique), len(sent))
+
+	received := map[string]string{}
+	deadline := time.Now().Add(time.Minute)
+	for turn := 0; len(received) < len(sent) && time.Now().Before(deadline); turn++ {
+		receive := func(ctx context.Context, in *sqs.ReceiveMessageInput) (*sqs.ReceiveMessageOutput, error) {
+			return q.json.ReceiveMessage(ctx, in, atGateway(d.member(turn%3)))
+		}
+		for _, m := range succeed(whileUnavailable(t.Context(), receive, q.receiving(1, 1)))(t).Messages {
+			received[m.Attributes["MessageDeduplicationId"]] = m.Attributes["SequenceNumber"]
+			q.Delete(m)
+		}
+	}
+	wantEqual(t, "received sequence numbers", received, sent)
+}
+
+// TestStartBesideAnEarlyReleaseIsRefused starts this version beside a gateway of release 0.7, which cannot read its data.
+// The new gateway must exit and name the old one, which keeps serving. Once that has stopped, the new one takes over.
+func TestStartBesideAnEarlyReleaseIsRefused(t *testing.T) {
 	if cluster() != "" {
 		t.Skip("the test needs a topic server of its own")
 	}
-	released := releasedBinary(t, protocol3Release.commit)
+	early := releasedBinary(t, "cc37f734")
 	t.Parallel()
-	awaitUpgradeSlot(t)
-	d := newGatewaysOf(t, released)
-	a, hidden, raw := d.Actions(t, jsonProtocol), attributes{"VisibilityTimeout": "600"}, attributes{"RawMessageDelivery": "true"}
-	redriveTo := func(q *Queue, more string) string {
-		return `{"deadLetterTargetArn":"` + q.Attributes()["QueueArn"] + `"` + more + `}`
-	}
+	d := newGatewaysOf(t, early, 1)
+	q := d.Actions(t, jsonProtocol).Create(t, "kept.fifo")
+	q.Send("before", inGroup("g", "before"))
 
-	// Standard queues do not deduplicate, so they would show a repeated delivery.
-	ledger := createSNSTopic(t, d.SNS(t), "ledger.fifo", nil)
-	ordered, all, even := a.Create(t, "ordered.fifo", hidden), a.Create(t, "all", hidden), a.Create(t, "even", hidden)
-	unprocessed, undeliverable := a.Create(t, "unprocessed", hidden), a.Create(t, "undeliverable", hidden)
-	failing := a.Create(t, "failing", attributes{"VisibilityTimeout": "0", "RedrivePolicy": redriveTo(unprocessed, `,"maxReceiveCount":1`)})
-	deleted := a.Create(t, "deleted")
-	for _, q := range []*Queue{ordered, all, failing} {
-		ledger.subscribe(q, raw)
-	}
-	ledger.subscribe(even, attributes{"RawMessageDelivery": "true", "FilterPolicy": `{"kind":["0"]}`})
-	ledger.subscribe(deleted, attributes{"RawMessageDelivery": "true", "RedrivePolicy": redriveTo(undeliverable, "")})
-	succeed(a.DeleteQueue(t.Context(), &sqs.DeleteQueueInput{QueueUrl: deleted.URL}))(t)
-
-	events := createSNSTopic(t, d.SNS(t), "events", nil)
-	fast := a.Create(t, "fast", hidden)
-	slow := a.Create(t, "slow", hidden, lagging)
-	events.subscribe(fast, raw)
-	events.subscribe(slow, raw)
-
-	stopLedger, stopEvents := publishGroups(ledger, 2), publishEvents(events)
-	var receiver sync.WaitGroup
-	t.Cleanup(receiver.Wait)
-	receiver.Go(func() { // never deletes a message, so each becomes a dead letter
-		for t.Context().Err() == nil {
-			if _, err := a.ReceiveMessage(t.Context(), failing.receiving(10, 1)); err != nil {
-				rest(t.Context(), 20*time.Millisecond)
-			}
-		}
-	})
-
-	purged := newSplitQueue(t, d.YDB(t), a, "purged.fifo")
-	splitAll(t, []*splitQueue{purged})
-	purged.purge()
-
-	for i := range 3 {
-		pass(t, 1500*time.Millisecond)
-		purged.wantDeduplicated()
-		purged.wantCleared(i)
-		wantEqual(t, "consumers while a gateway of the release runs", consumersOf(t, d, "ledger.fifo")+consumersOf(t, d, "events"), 2+7)
-		d.replaceMember(t, i, binary)
-	}
-	testcheck.Eventually(t, time.Minute, "the subscriptions without a backlog are cursors", func() bool {
-		return consumersOf(t, d, "ledger.fifo") == 1 && consumersOf(t, d, "events") <= 2
-	})
-	wantEqual(t, "consumers while the backlog of slow is being delivered", consumersOf(t, d, "events"), 2)
-	succeed(a.SetQueueAttributes(t.Context(), &sqs.SetQueueAttributesInput{
-		QueueUrl: slow.URL, Attributes: attributes{"YdbPartitionWriteSpeedBytes": "4194304"},
-	}))(t)
-	testcheck.Eventually(t, time.Minute, "the subscription with a backlog is a cursor", func() bool { return consumersOf(t, d, "events") == 1 })
-	pass(t, 500*time.Millisecond)
-	purged.wantDeduplicated()
-	purged.wantCleared(3)
-
-	published, acknowledged := stopLedger(), stopEvents()
-	t.Logf("published %v to the FIFO topic and %d to the standard topic", published, len(acknowledged))
-	for _, q := range []*Queue{ordered, all, unprocessed, undeliverable} {
-		wantPublished(t, q, published, 1)
-	}
-	wantPublished(t, even, published, 2)
-	wantEvents(t, fast, acknowledged)
-	wantEvents(t, slow, acknowledged)
-	for _, q := range []*Queue{ordered, all, even, unprocessed, undeliverable} {
-		q.WantNone(0)
-	}
-
-	d.wantRejected(t, released, needsNewer, "beside the new ones")
-	d.KillGateway()
-	d.wantRejected(t, released, needsNewer, "alone")
-}
-
-// upgradeSlots limits the rolling upgrades that run at once. Unlike most tests, each keeps a CPU busy.
-var upgradeSlots = make(chan struct{}, runtime.GOMAXPROCS(0))
-
-// awaitUpgradeSlot takes one of upgradeSlots until the test has ended.
-func awaitUpgradeSlot(t *testing.T) {
-	upgradeSlots <- struct{}{}
-	t.Cleanup(func() { <-upgradeSlots })
-}
-
-// awaitLatestLevel waits until the deployment has reached the format level of the binary under test.
-func (d *Deployment) awaitLatestLevel(t *testing.T) {
-	t.Helper()
-	upgraded := regexp.MustCompile(fmt.Sprintf(`deployment upgraded.* peer_protocol=%d\b`, format.Latest))
-	testcheck.Eventually(t, time.Minute, "the latest format level", func() bool { return upgraded.MatchString(d.GatewayLog()) })
-}
-
-// wantRejected checks that a released gateway does not start, and logs the reason.
-func (d *Deployment) wantRejected(t *testing.T, released, reason, when string) {
-	t.Helper()
-	before := strings.Count(d.GatewayLog(), reason)
-	if p, err := d.launchMember(released, 0); err == nil {
+	p, err := d.launchMember(binary, 1)
+	if err == nil {
 		p.kill()
-		t.Errorf("a gateway of the release has started %s", when)
-	} else if strings.Count(d.GatewayLog(), reason) == before {
-		t.Errorf("a gateway of the release has failed %s without naming the upgrade: %v", when, err)
+		t.Fatal("the gateway has started beside release 0.7")
 	}
+	const reason = `gateways of release 0.7 or earlier are still registered: "gateway-0"`
+	if log := strings.ReplaceAll(d.GatewayLog(), `\"`, `"`); !strings.Contains(err.Error(), "exit status 1") || !strings.Contains(log, reason) {
+		t.Errorf("the start has failed with %v, want exit status 1 and the reason %s", err, reason)
+	}
+
+	// A recorded format level would stop the old gateway, and reject its restart.
+	q.Send("after", inGroup("g", "after"))
+	d.replaceMember(t, 0, early)
+	d.replaceMember(t, 0, binary)
+	kept := d.Actions(t, jsonProtocol).Create(t, "kept.fifo")
+	wantEqual(t, "messages of release 0.7", bodies(kept.Receive(10, 20)), []string{"before", "after"})
 }
 
-// newGatewaysOf starts a topic server, and three gateways of the given binary. The topic server has no profile,
+// newGatewaysOf starts a topic server, and gateways of the given binary. The topic server has no profile,
 // because released gateways take a partition's parents from DescribeConsumer, where YDB omits them.
-func newGatewaysOf(t *testing.T, binary string) *Deployment {
+func newGatewaysOf(t *testing.T, binary string, count int) *Deployment {
 	t.Helper()
 	d := &Deployment{t: t, split: true, dataDir: filepath.Join(t.TempDir(), "data")}
 	t.Cleanup(func() {
@@ -386,7 +230,7 @@ func newGatewaysOf(t *testing.T, binary string) *Deployment {
 		}
 	})
 	d.set(&d.topicd, launch(t, "topicd", &d.topicdLog, "topicd", "--data-dir", d.dataDir, "--topic-listen", "127.0.0.1:0"))
-	for i := range 3 {
+	for i := range count {
 		d.setMember(i, succeed(d.launchMember(binary, i))(t))
 	}
 	return d
@@ -398,7 +242,7 @@ func (d *Deployment) replaceMember(t *testing.T, i int, binary string) {
 	old := d.member(i)
 	if i == 1 {
 		old.kill()
-	} else if err := old.stopWithin(handOffTimeout); err != nil { // A purge that has to wait for the upgrade takes 10 s.
+	} else if err := old.stopWithin(handOffTimeout); err != nil {
 		t.Fatal(err)
 	}
 	d.setMember(i, succeed(d.launchMember(binary, i))(t))
