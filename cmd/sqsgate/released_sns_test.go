@@ -56,8 +56,19 @@ func TestReleasedBacklogs(t *testing.T) {
 
 			synctest.Test(t, func(t *testing.T) {
 				testcheck.Sleep(time.Until(want.Written))
-				g := startEmbedded(t, dir)
+				// The queues' write quotas keep the backlogs, so the conversions must wait at their cuts.
+				g := startInBubble(t, (*gatewayProcess).connect, "--data-dir", dir, "--topic-listen", "127.0.0.1:0", "--topicd-write-quota", "enforce")
+				testcheck.Sleep(10 * time.Second)
 				g.publishToBacklogs(want.SNS, "during")
+				testcheck.Sleep(10 * time.Second)
+				for q, d := range g.process.catalog.SNS().Subscriptions(entry.Subscriptions) {
+					if d.Stage != entry.Cut {
+						t.Errorf("%s has a backlog and the stage %v, want %v", q.Name, d.Stage, entry.Cut)
+					}
+				}
+				g.stop()
+
+				g = startEmbedded(t, dir)
 				g.checkTopics(want.SNS)
 				testcheck.Sleep(time.Minute)
 				g.checkCursors(want.SNS)
