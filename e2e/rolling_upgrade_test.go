@@ -188,9 +188,9 @@ func wantSameSequenceNumbers(t *testing.T, d *Deployment, q *Queue, label string
 	wantEqual(t, "received sequence numbers", received, sent)
 }
 
-// TestStartBesideAnEarlyReleaseIsRefused starts this version beside a gateway of release 0.7, which cannot read its data.
+// TestStartBesideAnEarlyReleaseFails starts this version beside a gateway of release 0.7, which cannot read its data.
 // The new gateway must exit and name the old one, which keeps serving. Once that has stopped, the new one takes over.
-func TestStartBesideAnEarlyReleaseIsRefused(t *testing.T) {
+func TestStartBesideAnEarlyReleaseFails(t *testing.T) {
 	if cluster() != "" {
 		t.Skip("the test needs a topic server of its own")
 	}
@@ -201,12 +201,17 @@ func TestStartBesideAnEarlyReleaseIsRefused(t *testing.T) {
 	q.Send("before", inGroup("g", "before"))
 
 	p, err := d.launchMember(binary, 1)
-	if err == nil {
-		p.kill()
-		t.Fatal("the gateway has started beside release 0.7")
+	if err == nil { // It listens while it checks whether the old registration outlives its session.
+		defer p.kill()
+		select {
+		case <-p.exited:
+			err = p.err
+		case <-time.After(time.Minute):
+			t.Fatal("the gateway keeps running beside release 0.7")
+		}
 	}
 	const reason = `gateways of release 0.7 or earlier are still registered: "gateway-0"`
-	if log := strings.ReplaceAll(d.GatewayLog(), `\"`, `"`); !strings.Contains(err.Error(), "exit status 1") || !strings.Contains(log, reason) {
+	if log := strings.ReplaceAll(d.GatewayLog(), `\"`, `"`); !strings.Contains(fmt.Sprint(err), "exit status 1") || !strings.Contains(log, reason) {
 		t.Errorf("the start has failed with %v, want exit status 1 and the reason %s", err, reason)
 	}
 
