@@ -6,8 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
-
 	"sqsgate/cluster"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
@@ -249,12 +247,7 @@ func TestOptionsAreChecked(t *testing.T) {
 			func(o *cluster.Options) { o.Name = "" },
 			func(o *cluster.Options) { o.Peer = "" },
 			func(o *cluster.Options) { o.Standalone = true },
-			func(o *cluster.Options) { o.Topics = nil },
-			func(o *cluster.Options) {
-				o.Coordination, o.Topics = nil, struct {
-					Ydb_Topic_V1.TopicServiceClient
-				}{o.Topics}
-			},
+			func(o *cluster.Options) { o.Coordination = nil },
 			func(o *cluster.Options) { o.SessionTimeout = time.Millisecond },
 			func(o *cluster.Options) { o.Protocols = members.Protocols{Min: 2, Max: 1} },
 		} {

@@ -49,7 +49,7 @@ func (c *Cluster) connect(ctx context.Context, target members.Member) error {
 	limit := c.opts.SessionTimeout * 3 / 5
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	err := c.opts.Probe.Probe(ctx, target)
+	err := c.opts.Probe(ctx, target)
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("no handshake within %v", limit)
 	}

@@ -1,7 +1,6 @@
 package cluster_test
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"time"
@@ -9,8 +8,6 @@ import (
 	"sqsgate/cluster"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
-	"sqsgate/internal/ydb"
-	"sqsgate/members"
 )
 
 // silenceLimit is the default of SilenceLimit, and a margin for the reads that notice it.
@@ -46,26 +43,6 @@ func (s *site) loseSession(g *gateway) {
 	s.t.Helper()
 	testcheck.Must(s.t, s.control.ExpireCoordinationSession(node, s.sessionOf(g.opts.Name)))
 	testcheck.Sleep(time.Second)
-}
-
-// registerReleased registers as a release that never renews, and keeps the session until stop.
-func (s *site) registerReleased(name, peer string) (id members.ID, stop func()) {
-	s.t.Helper()
-	testcheck.Must(s.t, ydb.CreateNode(s.t.Context(), s.conn.Coordination(), s.conn.Scheme(), "/local", node))
-	self := members.Registration{ID: cluster.NewID(), Name: name, Peer: peer, Protocols: members.Protocols{Min: 1, Max: 1}, Stage: members.Active}
-	holder := ydb.NewHolder(ydb.HolderOptions{Client: s.conn.Coordination(), Node: node, Semaphore: "gateways", Description: name, Timeout: timeout})
-	holder.SetData(self.Encode())
-	ctx, cancel := context.WithCancel(s.t.Context())
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		_ = holder.Hold(ctx, func(ydb.Observation) {}) // it ends with ctx
-	}()
-	testcheck.Sleep(time.Second)
-	return self.ID, func() {
-		cancel()
-		<-ended
-	}
 }
 
 func TestStrandedSessionLocksNobodyOut(t *testing.T) {
@@ -120,81 +97,6 @@ func TestTwoStrandedSessionsDoNotVouchForEachOther(t *testing.T) {
 		wantServing(t, e)
 	})
 }
-
-// A stranded registration of a release neither keeps the first gateway from joining, nor those that follow the raise.
-func TestGatewaysJoinBesideAStrandedRelease(t *testing.T) {
-	onSite(t, func(t *testing.T, s *site) {
-		for _, name := range []string{"old", "older"} {
-			_, stop := s.registerReleased(name, name+":1")
-			stop()
-			testcheck.Sleep(50 * time.Millisecond)
-			testcheck.Must(t, s.control.StrandCoordinationSession(node, s.sessionOf(name)))
-		}
-		a := s.launch("a", newer)
-		testcheck.Sleep(silenceLimit)
-		wantServing(t, a)
-		testcheck.Sleep(10 * time.Second)
-		s.wantLatest(true, a)
-
-		b := s.start("b", newer)
-		wantServing(t, a, b)
-		testcheck.Must(t, a.Leave(t.Context()))
-		a.Close()
-		testcheck.Sleep(time.Minute)
-		wantServing(t, b)
-	})
-}
-
-func TestStrandedSessionOfAReleaseDoesNotHoldTheProtocol(t *testing.T) {
-	for name, peer := range map[string]string{"standalone": "", "with a peer port": "old:1"} {
-		t.Run(name, func(t *testing.T) {
-			onSite(t, func(t *testing.T, s *site) {
-				_, stop := s.registerReleased("old", peer)
-				stop()
-				testcheck.Sleep(50 * time.Millisecond)
-				testcheck.Must(t, s.control.StrandCoordinationSession(node, s.sessionOf("old")))
-				changes := []func(*cluster.Options){newer}
-				if peer == "" {
-					changes = append(changes, standalone)
-				}
-				successor := s.start("old", changes...)
-				s.wantLatest(false, successor)
-				testcheck.Sleep(silenceLimit + 8*time.Second)
-				s.wantLatest(true, successor)
-				s.loseSession(successor)
-				wantServing(t, successor)
-			})
-		})
-	}
-}
-
-// A gateway of a release that serves is never ignored, although it does not renew while the others do.
-func TestLiveReleaseIsNotIgnored(t *testing.T) {
-	onSite(t, func(t *testing.T, s *site) {
-		a, b := s.start("a", newer, withoutRaise), s.start("b", newer, withoutRaise)
-		id, stop := s.registerReleased("old", "old:1")
-		defer stop()
-		s.ports.Store("old:1", &gateway{opts: cluster.Options{ID: id}})
-		s.blocked.Store([2]string{"a", "old"}, true)
-		testcheck.Sleep(time.Minute)
-		if !a.sees("a", "b", "old") || !b.sees("a", "b", "old") {
-			t.Fatalf("with one failed link, a sees %v and b sees %v", a.names(), b.names())
-		}
-
-		s.blocked.Store([2]string{"b", "old"}, true)
-		testcheck.Sleep(time.Minute)
-		if !a.sees("a", "b") {
-			t.Fatalf("with two failed links, a sees %v", a.names())
-		}
-		s.blocked.Clear()
-		testcheck.Sleep(2 * time.Second)
-		if !a.sees("a", "b", "old") || !b.sees("a", "b", "old") {
-			t.Errorf("after the cut, a sees %v and b sees %v", a.names(), b.names())
-		}
-	})
-}
-
-func withoutRaise(o *cluster.Options) { o.RaiseProtocol = false }
 
 // Renewals keep a replaced process from taking its successor for dead, and are no change of the view.
 func TestLiveRivalsKeepTheirRanks(t *testing.T) {

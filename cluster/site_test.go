@@ -70,10 +70,10 @@ func onSite(t *testing.T, test func(t *testing.T, s *site)) {
 
 func (s *site) options(name string) cluster.Options {
 	return cluster.Options{
-		Coordination: s.conn.Coordination(), Topics: s.conn.Topics(), Scheme: s.conn.Scheme(), Database: "/local", StateRoot: "state",
+		Coordination: s.conn.Coordination(), Scheme: s.conn.Scheme(), Database: "/local", StateRoot: "state",
 		ID: cluster.NewID(), Name: name, Peer: name + ":1", Protocols: members.Protocols{Min: 1, Max: 1},
 		Logger: slog.New(slog.NewTextHandler(s.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With(slog.String("gateway", name)),
-		Probe:  cluster.ProbeFunc(func(ctx context.Context, m members.Member) error { return s.probe(ctx, name, m) }),
+		Probe:  func(ctx context.Context, m members.Member) error { return s.probe(ctx, name, m) },
 	}
 }
 

@@ -72,24 +72,6 @@ func TestMessageID(t *testing.T) {
 	}
 }
 
-func TestSequenceNumber(t *testing.T) {
-	tests := []struct {
-		depth  int
-		offset int64
-		want   string
-	}{
-		{0, 0, "00000000000000000000"},
-		{0, 42, "00000000000000000042"},
-		{1, 0, "00000281474976710656"},
-		{3, 7, "00000844424930131975"},
-	}
-	for _, tt := range tests {
-		if got := SequenceNumber(tt.depth, tt.offset); got != tt.want {
-			t.Errorf("SequenceNumber(%d, %d) = %s, want %s", tt.depth, tt.offset, got, tt.want)
-		}
-	}
-}
-
 func TestUniqueSequenceNumber(t *testing.T) {
 	const lastOffset = 1<<48 - 1
 	tests := []struct {
@@ -110,7 +92,7 @@ func TestUniqueSequenceNumber(t *testing.T) {
 		}
 	}
 
-	if earlier := SequenceNumber(128, lastOffset); UniqueSequenceNumber(1, 0) <= earlier {
+	if earlier := formatSequence(128, lastOffset); UniqueSequenceNumber(1, 0) <= earlier {
 		t.Errorf("partition 1 can repeat the number %s of an earlier release", earlier)
 	}
 }

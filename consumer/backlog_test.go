@@ -14,7 +14,6 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
@@ -185,9 +184,9 @@ func TestLargeAppend(t *testing.T) {
 		}
 		snapshot := make([]byte, 3<<20)
 		copy(snapshot, lease.New(lease.Config{}).Snapshot(nil)) // The journal checks its version.
-		testcheck.Must(s.t, log.AppendAt(format.Latest, time.Now().UnixMilli(), ops, snapshot))
+		testcheck.Must(s.t, log.Append(time.Now().UnixMilli(), ops, snapshot))
 		testcheck.Must(s.t, (<-acks).Err)
-		testcheck.Must(s.t, log.AppendAt(format.Latest, time.Now().UnixMilli(), ops, nil))
+		testcheck.Must(s.t, log.Append(time.Now().UnixMilli(), ops, nil))
 		testcheck.Must(s.t, (<-acks).Err)
 		log.Close()
 		log, replay, err := journal.Open(t.Context(), options)
@@ -219,7 +218,7 @@ func TestPurgeOfASplitWithABacklog(t *testing.T) {
 					q := s.fifo()
 					testcheck.Elapse(time.Second)
 					s.wantCounts(q, int64(count+1550), 0, 0)
-					testcheck.Must(s.t, q.Purge(t.Context()))
+					testcheck.Must(s.t, q.PurgeTo(t.Context(), nil))
 					s.wantCounts(q, 0, 0, 0)
 					s.write(3, grouped("x", "sent after the purge")...)
 					goOn(s)

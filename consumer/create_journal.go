@@ -5,7 +5,7 @@ import "context"
 // CreateJournal creates the journal of a queue without opening the queue, so that an exceeded database limit is reported
 // when the queue is created and not at its first receive. It is idempotent. Errors are those of the topic server.
 func (c *Consumer) CreateJournal(ctx context.Context, spec Spec) error {
-	_, err := c.journals.EnsureSized(ctx, c.journalPath(&spec), spec.newJournalPartitions(c.activePartitions(ctx, &spec)), nil)
+	_, err := c.journals.Ensure(ctx, c.journalPath(&spec), spec.newJournalPartitions(c.activePartitions(ctx, &spec)), nil)
 	return err
 }
 

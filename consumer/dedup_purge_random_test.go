@@ -185,7 +185,7 @@ func (d *disturbed) purgeAndReuse(id string) {
 	testcheck.Must(d.t, d.atAnyGateway("purging "+id, func(g *fifoGateway) error {
 		ctx, cancel := context.WithTimeout(d.t.Context(), 30*time.Second)
 		defer cancel()
-		return g.q.Purge(ctx)
+		return g.q.PurgeTo(ctx, nil)
 	}))
 
 	d.sendAnywhere(id, id+" after")

@@ -106,7 +106,7 @@ func TestPurgeClearsIDsThatNewChildrenHaveInherited(t *testing.T) {
 					}
 					s.delayDescription(3 * time.Second)
 					purged := make(chan error)
-					go func() { purged <- q.Purge(t.Context()) }()
+					go func() { purged <- q.PurgeTo(t.Context(), nil) }()
 					testcheck.Elapse(time.Millisecond)
 					testcheck.Must(t, s.control.Split(topic, 1))
 					testcheck.Must(t, <-purged)

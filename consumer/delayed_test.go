@@ -63,7 +63,7 @@ func TestTooManyDelayed(t *testing.T) {
 		if err := s.c.Ready(); !errors.As(err, &crowded) || crowded.Limit != 1000 {
 			t.Errorf("ready: %v", err)
 		}
-		testcheck.Must(s.t, q.Purge(t.Context()))
+		testcheck.Must(s.t, q.PurgeTo(t.Context(), nil))
 		if err := s.c.Ready(); err != nil {
 			t.Errorf("ready after a purge: %v", err)
 		}

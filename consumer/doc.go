@@ -56,7 +56,7 @@ package consumer
 // the journal and recovers a lease.Machine from it. It then takes events from the mailbox, steps the machine and appends
 // the changes to the journal. Any journal failure ends the loop, and the next one starts with a new fence; nothing is rolled back.
 //
-// The loop's methods are in the files that begin with loop_, except for those that only an earlier release needs (legacy_).
+// The loop's methods are in the files that begin with loop_, except for those that read the data of an earlier release (migrate_).
 // The files that begin with sim_ are the simulation, and those with ideal_ compare the consumer with an ideal queue.
 //
 // Three things cross the boundary:
@@ -119,7 +119,7 @@ package consumer
 // An SNS topic is served as a queue with a Spec.Follower, and gets no calls. It passes its messages to the follower, which
 // delivers them to the subscriptions, and it journals the follower's progress (feed.go). A queue with a Spec.Relay is a
 // legacy subscription from peer protocol 3. It moves every message to the target that the relay chooses
-// (legacy_own_consumer_sink.go).
+// (migrate_own_consumer_sink.go).
 //
 // # FIFO queues
 //

@@ -58,36 +58,6 @@ func TestFIFOOrder(t *testing.T) {
 	}
 }
 
-// The deprecated Reserve and Complete are released API. They share the deduplication window with Send.
-func TestDeprecatedReserve(t *testing.T) {
-	bubble(t, 2, func(t *testing.T, s *stack) {
-		q := s.fifo()
-		ids := []consumer.DeduplicationID{{ID: "stored", Group: "g"}, {ID: "failed", Group: "g"}}
-		failed := consumer.Written{Err: errWriteFailed}
-		first, err := q.Reserve(t.Context(), ids)
-		if err != nil || first[0].Duplicate || first[1].Duplicate {
-			t.Fatalf("two new IDs: %+v, %v", first, err)
-		}
-
-		// The message has another ID, so only Complete can add this one to the window.
-		s.write(1, grouped("g", "a", "b")...)
-		stored := consumer.Written{Partition: 1, Offset: 1}
-		q.Complete(first, []consumer.Written{stored, failed})
-
-		again, err := q.Reserve(t.Context(), ids)
-		testcheck.Must(t, err)
-		want := consumer.Reservation{Duplicate: true, Partition: 1, Offset: 1}
-		if again[0] != want || again[1].Duplicate {
-			t.Fatalf("a stored and a failed ID: %+v", again)
-		}
-		q.Complete(again, []consumer.Written{{}, failed})
-
-		if c := s.probe(q, "stored", "g"); c.Written != stored {
-			t.Errorf("a send of the stored ID: %+v", c)
-		}
-	})
-}
-
 // The deduplication window matches the log before and after a restart, and forgets IDs after five
 // minutes.
 func TestReservations(t *testing.T) {

@@ -29,7 +29,7 @@ type generation struct {
 	store   Generations // nil if the queue has none
 	shard   int
 	highest atomic.Uint64
-	// marked is when this process last saw a legacy purge (legacy_dedup.go), in ms by the server's clock.
+	// marked is when this process last saw a legacy purge (migrate_dedup.go), in ms by the server's clock.
 	marked atomic.Int64
 }
 

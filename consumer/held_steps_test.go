@@ -73,7 +73,7 @@ func TestOperationsWaitForTheSlowestPartition(t *testing.T) {
 			return err
 		})
 		wantToWait(t, "a release of rejected messages", release, func() error { return q.ReleaseRejected(t.Context()) })
-		wantToWait(t, "a purge", release, func() error { return q.Purge(t.Context()) })
+		wantToWait(t, "a purge", release, func() error { return q.PurgeTo(t.Context(), nil) })
 	})
 }
 

@@ -26,7 +26,7 @@ func (c *Consumer) Move(topic, consumer string) {
 
 // MoveAll closes all open queues that other gateways now own, and waits until they are closed. It stops waiting soon after ctx ends.
 //
-// A gateway that shuts down must call MoveAll while the new owners can still wait for that gateway in Home.Release.
+// A gateway that shuts down must call MoveAll while the new owners can still wait for that gateway in Home.HandOff.
 // Otherwise the new owners would fence the journals before the gateway has written its last records.
 func (c *Consumer) MoveAll(ctx context.Context) {
 	c.handOffMoved(ctx)

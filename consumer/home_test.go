@@ -67,7 +67,7 @@ func (p *gatewayHome) Mandate(queue string) bool {
 	return here && p.frozen == "" && !p.without
 }
 
-func (p *gatewayHome) Release(context.Context, string) {}
+func (p *gatewayHome) HandOff(context.Context, string) {}
 
 func (p *gatewayHome) Changed() <-chan struct{} {
 	p.w.mu.Lock()

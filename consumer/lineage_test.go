@@ -80,7 +80,7 @@ func TestIDOfADistantAncestorCountsUntilAPurge(t *testing.T) {
 				q = s.perGroup()
 				s.delete(q, s.want(q, "next")["next"])
 
-				testcheck.Must(t, q.Purge(t.Context()))
+				testcheck.Must(t, q.PurgeTo(t.Context(), nil))
 				interrupt(s)
 				q = s.perGroup()
 				s.write(youngest, hidden("new", "g"))

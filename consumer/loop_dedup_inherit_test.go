@@ -184,7 +184,7 @@ func TestPurgeForgetsIDsOverASplit(t *testing.T) {
 					q := s.perGroup()
 					s.want(q, "purged")
 					if when == "before the split" {
-						testcheck.Must(s.t, q.Purge(t.Context()))
+						testcheck.Must(s.t, q.PurgeTo(t.Context(), nil))
 						testcheck.Elapse(2 * time.Second)
 						goOn(s)
 						q = s.perGroup()
@@ -193,12 +193,12 @@ func TestPurgeForgetsIDsOverASplit(t *testing.T) {
 					testcheck.Elapse(time.Second)
 					if when == "after the split" {
 						s.wantCounts(q, 0, 1, 0)
-						testcheck.Must(s.t, q.Purge(t.Context()))
+						testcheck.Must(s.t, q.PurgeTo(t.Context(), nil))
 					}
 					if when == "before the second split" {
 						s.write(1, message{body: "kept", group: "h", deduplication: "e"})
 						s.want(q, "kept")
-						testcheck.Must(s.t, q.Purge(t.Context()))
+						testcheck.Must(s.t, q.PurgeTo(t.Context(), nil))
 						testcheck.Elapse(2 * time.Second)
 						goOn(s)
 						q = s.perGroup()
@@ -237,7 +237,7 @@ func TestPurgeDuringASplit(t *testing.T) {
 				s.want(q, "purged")
 				s.control.Delay("DescribeConsumer", 1, 4*time.Second)
 				done := make(chan error, 1)
-				go func() { done <- q.Purge(t.Context()) }()
+				go func() { done <- q.PurgeTo(t.Context(), nil) }()
 				testcheck.Elapse(time.Second)
 				testcheck.Must(s.t, s.control.Split(topic, 0))
 				testcheck.Elapse(time.Second) // the children have inherited
@@ -271,7 +271,7 @@ func TestPurgeForgetsIDsOfFinishedPartitions(t *testing.T) {
 				goOn(s)
 				q = s.perGroup()
 				s.wantNone(q, 2*time.Second)
-				testcheck.Must(s.t, q.Purge(t.Context()))
+				testcheck.Must(s.t, q.PurgeTo(t.Context(), nil))
 				goOn(s)
 				q = s.perGroup()
 				s.write(1, hidden("new", "g"))
@@ -295,7 +295,7 @@ func TestPurgeInTheMiddleOfAParent(t *testing.T) {
 					s.write(0, message{body: "purged", group: "h", deduplication: "e", private: true})
 					q := s.perGroup()
 					s.want(q, "purged")
-					testcheck.Must(s.t, q.Purge(t.Context()))
+					testcheck.Must(s.t, q.PurgeTo(t.Context(), nil))
 					s.write(0, hidden("kept", "g"))
 					kept := s.want(q, "kept")["kept"]
 					if done {

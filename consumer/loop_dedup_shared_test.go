@@ -13,7 +13,6 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
@@ -130,21 +129,6 @@ func TestChildrenShareTheIDsOfTheirAncestors(t *testing.T) {
 
 		g = f.handOver()
 		check("after a restart", 2*(8+1)) // The opening of a child takes up to two, and so does the read of all ancestors.
-	})
-}
-
-// Release 0.5 cannot get the IDs from the records of the ancestors.
-func TestChildrenCopyTheIDsBesideOldGateways(t *testing.T) {
-	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
-		f.options.Level = func() format.Level { return format.Generations - 1 }
-		g := f.finishParent(t)
-		f.raiseMinimum(topic, 4)
-		f.write(3, copyOf(1), message{body: "next", group: "g"})
-		g.drain("next")
-
-		if n := f.copiedIDs(3); n != parentIDs {
-			t.Errorf("the child has journaled %d IDs of its ancestors, want %d", n, parentIDs)
-		}
 	})
 }
 

@@ -215,7 +215,7 @@ func TestPurgeClearsTheIDOfASendInFlight(t *testing.T) {
 		q := s.fifo()
 		writeAndPurge := func(records []partition.Message) []partition.Result {
 			results := s.writeTo(0)(records)
-			testcheck.Must(t, q.Purge(t.Context()))
+			testcheck.Must(t, q.PurgeTo(t.Context(), nil))
 			return results
 		}
 		purged := sendWith(t.Context(), q, writeAndPurge, message{body: "purged", group: "g", deduplication: "d"})[0]

@@ -11,7 +11,6 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
@@ -105,7 +104,7 @@ func TestAnyChangeAheadOfTheTopicIsCorruption(t *testing.T) {
 					Topics: s.conn.Topics(), Path: journalPath(), Key: journal.Key{Incarnation: 7}, Acked: func(journal.Ack) {},
 				})
 				testcheck.Must(t, err)
-				testcheck.Must(t, log.AppendAt(format.Latest, 0, []lease.Op{{Kind: kind, Offset: 50}}, nil))
+				testcheck.Must(t, log.Append(0, []lease.Op{{Kind: kind, Offset: 50}}, nil))
 				synctest.Wait()
 				log.Close()
 

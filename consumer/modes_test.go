@@ -50,5 +50,5 @@ type soleHome struct{}
 
 func (soleHome) Here(string) bool                { return true }
 func (soleHome) Mandate(string) bool             { return true }
-func (soleHome) Release(context.Context, string) {}
+func (soleHome) HandOff(context.Context, string) {}
 func (soleHome) Changed() <-chan struct{}        { return nil }

@@ -15,9 +15,9 @@ import (
 // If the dead-letter queue is deleted before a move is acknowledged, a message that reached its topic
 // does not return to the source queue. A message that did not reach it does.
 func TestDeadLetterQueueGoneInBetween(t *testing.T) {
-	for name, tt := range map[string]struct{ arrived, upgraded bool }{
+	for name, tt := range map[string]struct{ arrived, inLane bool }{
 		"written": {true, true}, "not written": {false, true},
-		"written before the upgrade": {true, false}, "not written before the upgrade": {false, false},
+		"written by release 0.3": {true, false}, "not written by release 0.3": {false, false},
 	} {
 		arrived := tt.arrived
 		t.Run(name, func(t *testing.T) {
@@ -28,7 +28,7 @@ func TestDeadLetterQueueGoneInBetween(t *testing.T) {
 				testcheck.Must(s.t, err)
 				defer func() { testcheck.Must(s.t, pool.Close(context.Background())) }()
 				s.closeConsumer(s.c)
-				s.options.Writers, s.options.Upgraded = pool, func() bool { return tt.upgraded }
+				s.options.Writers = pool
 				s.c = s.another("moving")
 				withPolicy := spec(false)
 				withPolicy.Settings.MaxReceiveCount = 1
@@ -36,10 +36,14 @@ func TestDeadLetterQueueGoneInBetween(t *testing.T) {
 				q := s.c.Queue(withPolicy)
 				s.write(0, plain("m")...)
 				s.hide(q, s.want(q, "m")["m"], 0)
+				if !tt.inLane {
+					s.beginOldDeadLetter()
+				}
 				release := s.control.HoldAcks(dead)
 				if !arrived {
-					s.control.Fail("StreamWrite", 200, unavailable)
+					time.AfterFunc(5*time.Minute, s.failCalls("StreamWrite", dead))
 				}
+				q = s.c.Queue(withPolicy)
 				s.wantNone(q, time.Second) // the move begins
 				resp, err := s.conn.Topics().AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{Path: dead, DropConsumers: []string{shared}})
 				testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))

@@ -12,7 +12,6 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
@@ -171,7 +170,6 @@ func TestLaterBatchStaysBehindARejectionAfterARestart(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.options.Resolve = resolveToDead
 		s.options.BodyCacheBytes = 1
-		s.options.Level = func() format.Level { return format.Latest }
 		s.moving(t)
 		s.onlyRaw()
 		s.write(0, message{body: "other", group: "b"})
@@ -200,7 +198,6 @@ func TestLaterBatchStaysBehindARejectionAfterARestart(t *testing.T) {
 		testcheck.Elapse(4 * time.Second)
 		s.crash()
 		s.options.Resolve = resolveToDead
-		s.options.Level = func() format.Level { return format.Latest }
 		s.restart()
 
 		q = s.c.Queue(spec(true))

@@ -14,7 +14,6 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
@@ -255,7 +254,6 @@ func TestUnwrittenMoveReturnsOnlyAfterAFence(t *testing.T) {
 // The target would skip a move whose sequence number was used before.
 func TestMovesContinueAfterTheLossOfAJournal(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
-		s.options.Level = func() format.Level { return format.Oldest }
 		s.resolveOnly("x")
 		s.moving(t)
 
@@ -268,26 +266,6 @@ func TestMovesContinueAfterTheLossOfAJournal(t *testing.T) {
 			s.dropTopic(journalPath())
 		}
 		s.wantMoved(t, "a", "b")
-	})
-}
-
-// No acknowledgement follows an append that the journal has refused, so nothing may wait for one.
-func TestMoveThatTheJournalRefusesFailsAtOnce(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, s *stack) {
-		var level atomic.Int32
-		level.Store(int32(format.Latest))
-		s.options.Level = func() format.Level { return format.Level(level.Load()) }
-		s.resolveOnly("x")
-		s.moving(t)
-		s.write(0, plain("m")...)
-		s.wantCounts(s.standard(), 1, 0, 0)
-
-		level.Store(int32(format.Oldest))
-		began := time.Now()
-		if _, err := s.redriveEach(s.standard(), "x"); !errors.Is(err, consumer.ErrUnavailable) || time.Since(began) >= time.Second {
-			t.Errorf("the move ended with %v after %v", err, time.Since(began))
-		}
-		s.wantMoved(t)
 	})
 }
 

@@ -6,23 +6,40 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/consumer"
+	"sqsgate/consumer/journal"
+	"sqsgate/consumer/lease"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
 
-// A move that began before the upgrade is retried under its old producer ID, and later moves use lanes.
+// beginOldDeadLetter restarts the consumer with a journal in which release 0.3 has begun to dead-letter the first message.
+func (s *stack) beginOldDeadLetter() {
+	s.t.Helper()
+	s.restart()
+	log, _, err := journal.Open(s.t.Context(), journal.Options{
+		Topics: s.conn.Topics(), Path: journalPath(), Key: journal.Key{Incarnation: 7}, Acked: func(journal.Ack) {},
+	})
+	testcheck.Must(s.t, err)
+	defer log.Close()
+
+	m := lease.New(lease.Config{})
+	testcheck.Must(s.t, m.Apply(lease.Op{Kind: lease.OpMove, Sequence: 1000}))
+	testcheck.Must(s.t, log.Append(time.Now().UnixMilli(), nil, m.Snapshot(nil)))
+	synctest.Wait()
+}
+
+// A move that release 0.3 began is retried under its old producer ID, and later moves use lanes.
 func TestMovesSwitchToLanes(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
-		var upgraded atomic.Bool
-		s.options.Upgraded = upgraded.Load
 		s.moving(t)
 		kill := func(body string) {
 			q := s.c.Queue(oneReceive())
@@ -31,15 +48,15 @@ func TestMovesSwitchToLanes(t *testing.T) {
 			s.wantNone(q, time.Second)
 		}
 		release := s.control.HoldAcks(dead)
-		kill("old")
-		upgraded.Store(true)
+		s.write(0, plain("old")...)
+		s.want(s.c.Queue(oneReceive()), "old")
+		s.beginOldDeadLetter()
+		s.wantNone(s.c.Queue(oneReceive()), time.Second)
 		s.restart()
 		kill("new")
 		release()
 		testcheck.Elapse(time.Minute)
 
-		// An owner that has not learned of the upgrade yet follows the journal.
-		upgraded.Store(false)
 		s.restart()
 		kill("newer")
 

@@ -10,7 +10,6 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
@@ -39,15 +38,12 @@ func (s *stack) drainLetters(q *consumer.Queue) (all string) {
 func TestOversizedMessageIsHeldUntilTheLimitIsRaised(t *testing.T) {
 	for _, c := range []struct {
 		fifo          bool
-		level         format.Level
 		before, after string
 	}{
-		{false, format.Latest, "abc", "X"},
-		{true, format.Latest, "ac", "Xb"},
-		{true, format.Peers, "ac", "Xb"}, // The journal cannot store the hold.
+		{false, "abc", "X"},
+		{true, "ac", "Xb"},
 	} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
-			atLevel := func(o *consumer.Options) { o.Level = func() format.Level { return c.level } }
 			bubble(t, 1, func(t *testing.T, s *stack) {
 				s.put(topic, 0, "writer", lettered("g", "a", 1), lettered("g", "X", 70*kib), lettered("g", "b", 1), lettered("h", "c", 1))
 				q := s.c.Queue(spec(c.fifo))
@@ -76,7 +72,7 @@ func TestOversizedMessageIsHeldUntilTheLimitIsRaised(t *testing.T) {
 				if got := s.drainLetters(s.c.Queue(spec(c.fifo))); got != c.after {
 					t.Errorf("received %q under the higher limit, want %q", got, c.after)
 				}
-			}, limited(false), atLevel)
+			}, limited(false))
 		})
 	}
 }

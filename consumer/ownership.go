@@ -15,8 +15,7 @@ import (
 const (
 	// ownershipRetry is the polling interval while the ownership lease is missing.
 	ownershipRetry = 20 * time.Millisecond
-	// homeReader is the prefix of the YDB reader name if Options.Home is set. Gateways of earlier releases reject a queue
-	// whose reader has any other name.
+	// homeReader is the prefix of the YDB reader name if Options.Home is set.
 	homeReader = "home/"
 	// soleReader is the prefix of the YDB reader name if Options.Home is nil.
 	soleReader = "sole/"
@@ -26,7 +25,7 @@ const (
 // assign the queues.
 var errStandby = errors.New("another process serves the queue")
 
-// Home tells which queues this process owns. Queues are named by Spec.Key. Except for Release, its
+// Home tells which queues this process owns. Queues are named by Spec.Key. Except for HandOff, its
 // methods are called with locks held and must not block.
 type Home interface {
 	// Here reports whether this process owns the queue in its current view.
@@ -34,9 +33,9 @@ type Home interface {
 	// Mandate reports whether this process holds an ownership lease: its view of the membership is recent enough to fence
 	// the queue's journal now.
 	Mandate(queue string) bool
-	// Release asks other gateways to close the queue and waits briefly for them, so that their
+	// HandOff asks other gateways to close the queue and waits briefly for them, so that their
 	// last records and snapshots are in the journals.
-	Release(ctx context.Context, queue string)
+	HandOff(ctx context.Context, queue string)
 	// Changed returns a channel that is closed when the results of Here may have changed.
 	Changed() <-chan struct{}
 }
@@ -54,7 +53,7 @@ type soleHome struct{}
 
 func (soleHome) Here(string) bool                { return true }
 func (soleHome) Mandate(string) bool             { return true }
-func (soleHome) Release(context.Context, string) {}
+func (soleHome) HandOff(context.Context, string) {}
 func (soleHome) Changed() <-chan struct{}        { return nil }
 
 // newReaderName returns the name that identifies this process in YDB read sessions. Without Options.Home, it has a

@@ -24,8 +24,9 @@ func (s *stack) peekAll(of consumer.Spec, r consumer.PeekRequest) (all []consume
 		r.Max = 100
 	}
 	for pages = 1; pages <= 100; pages++ {
-		found, next, err := s.c.Peek(s.t.Context(), of, r)
+		page, err := s.c.Search(s.t.Context(), of, r)
 		testcheck.Must(s.t, err)
+		found, next := page.Messages, page.Next
 		if len(found) > r.Max {
 			s.t.Errorf("a page has %d messages, want at most %d", len(found), r.Max)
 		}
@@ -130,7 +131,7 @@ func TestPeekOmitsPurgedAndExpiredMessages(t *testing.T) {
 		q := s.c.Queue(of)
 		s.wantCounts(q, 1, 0, 0)
 		s.wantPeek(of, consumer.PeekRequest{}, "young")
-		testcheck.Must(s.t, q.Purge(t.Context()))
+		testcheck.Must(s.t, q.PurgeTo(t.Context(), nil))
 		s.write(0, plain("new")...)
 		s.openAndClosed(of, func() { s.wantPeek(of, consumer.PeekRequest{}, "new") })
 	})
@@ -223,11 +224,11 @@ func TestPeekFollowsAGroupAcrossASplit(t *testing.T) {
 func TestPeekErrors(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		r := consumer.PeekRequest{From: consumer.Position{Partition: 1}, OnePartition: true, Max: 1}
-		if _, _, err := s.c.Peek(t.Context(), spec(false), r); !errors.Is(err, consumer.ErrNoPartition) {
+		if _, err := s.c.Search(t.Context(), spec(false), r); !errors.Is(err, consumer.ErrNoPartition) {
 			t.Errorf("a partition that does not exist: %v", err)
 		}
 		s.dropTopic(topic)
-		if _, _, err := s.c.Peek(t.Context(), spec(false), r); !errors.Is(err, consumer.ErrQueueGone) {
+		if _, err := s.c.Search(t.Context(), spec(false), r); !errors.Is(err, consumer.ErrQueueGone) {
 			t.Errorf("a topic that does not exist: %v", err)
 		}
 	})
@@ -244,9 +245,9 @@ func BenchmarkPeek(b *testing.B) {
 				b.Run(fmt.Sprintf("%s/from=%d", state, from), func(b *testing.B) {
 					began := processorTime()
 					for b.Loop() {
-						found, _, err := l.c.Peek(b.Context(), spec(fifo), consumer.PeekRequest{From: consumer.Position{Offset: int64(from)}, Max: 100})
-						if err != nil || len(found) != 100 {
-							b.Fatalf("found %d messages: %v", len(found), err)
+						found, err := l.c.Search(b.Context(), spec(fifo), consumer.PeekRequest{From: consumer.Position{Offset: int64(from)}, Max: 100})
+						if err != nil || len(found.Messages) != 100 {
+							b.Fatalf("found %d messages: %v", len(found.Messages), err)
 						}
 					}
 					b.ReportMetric(float64((processorTime()-began).Microseconds())/float64(b.N), "cpu-us/op")

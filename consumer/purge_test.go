@@ -8,7 +8,6 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/partition"
 )
@@ -37,7 +36,7 @@ func TestPartitionThatIsNotServedIsNotEmpty(t *testing.T) {
 		s.forge([]byte("garbage"))
 		q := s.standard()
 
-		if err := q.Purge(t.Context()); !errors.Is(err, consumer.ErrUnavailable) {
+		if err := q.PurgeTo(t.Context(), nil); !errors.Is(err, consumer.ErrUnavailable) {
 			t.Errorf("the purge returned %v", err)
 		}
 		s.wantCounts(q, 2, 0, 0)
@@ -69,7 +68,7 @@ func TestFIFOQueueOpensOnlyWithItsPurgeGeneration(t *testing.T) {
 // The other partition stays served, so only the proof shows that a journal may have a new owner.
 func TestOneFailedProofStopsPurgesAndDuplicates(t *testing.T) {
 	for name, call := range map[string]func(context.Context, *consumer.Queue) error{
-		"purge": func(ctx context.Context, q *consumer.Queue) error { return q.Purge(ctx) },
+		"purge": func(ctx context.Context, q *consumer.Queue) error { return q.PurgeTo(ctx, nil) },
 		"duplicate": func(ctx context.Context, q *consumer.Queue) error {
 			return sendWith(ctx, q, failWrite, hidden("copy", "g"))[0].Err
 		},
@@ -93,12 +92,7 @@ func TestOneFailedProofStopsPurgesAndDuplicates(t *testing.T) {
 	}
 }
 
-// Another gateway may have completed the upgrade and raised the generation.
-func TestPurgeDuringAnUpgradeNeedsTheGeneration(t *testing.T) {
-	upgrading := func(o *consumer.Options) {
-		o.Level = func() format.Level { return format.Ranges }
-		o.LevelIsFixed = true
-	}
+func TestPurgeThatCannotRaiseTheGenerationRemovesNothing(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		view := s.generations.view()
 		of := spec(true)
@@ -108,18 +102,18 @@ func TestPurgeDuringAnUpgradeNeedsTheGeneration(t *testing.T) {
 		s.wantCounts(q, 1, 0, 0)
 
 		view.setCut(true)
-		if err := q.Purge(t.Context()); !errors.Is(err, consumer.ErrUnavailable) {
+		if err := q.PurgeTo(t.Context(), nil); !errors.Is(err, consumer.ErrUnavailable) {
 			t.Errorf("the purge returned %v", err)
 		}
 		s.wantCounts(q, 1, 0, 0)
-	}, upgrading)
+	})
 }
 
 func TestSendsOfAnEarlierGenerationAreAlwaysKept(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		late := []partition.Message{{Record: s.record(hidden("a", "g"))}, {Record: s.record(hidden("b", "g"))}}
 		q := s.fifo()
-		testcheck.Must(t, q.Purge(t.Context()))
+		testcheck.Must(t, q.PurgeTo(t.Context(), nil))
 
 		s.store(0, codec.Raw, late)
 		s.want(q, "a", "b")

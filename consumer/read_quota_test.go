@@ -259,7 +259,7 @@ func TestSkipWaitsForTheReadInFlight(t *testing.T) {
 		read, stop := s.countReads()
 		defer stop()
 		charged := s.control.ChargedReadBytes(topic)
-		testcheck.Must(s.t, q.Purge(t.Context()))
+		testcheck.Must(s.t, q.PurgeTo(t.Context(), nil))
 		s.write(0, message{body: "after"})
 		if got := s.receive(q, time.Minute); len(got) != 1 || got[0].Offset != quotaMessages {
 			t.Errorf("received %d messages, want the one after the purge", len(got))

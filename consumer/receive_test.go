@@ -366,7 +366,7 @@ func TestPurge(t *testing.T) {
 		s.write(0, message{body: "delayed", delay: 60})
 		q := s.standard()
 		held := s.receive(q, 0)
-		testcheck.Must(s.t, q.Purge(t.Context()))
+		testcheck.Must(s.t, q.PurgeTo(t.Context(), nil))
 		s.wantCounts(q, 0, 0, 0)
 		s.delete(q, held...)
 		s.write(1, plain("later")...)

@@ -75,7 +75,7 @@ func TestReplacedOwnerReportsNoState(t *testing.T) {
 			return q.ReleaseRejected(context.Background())
 		},
 		"purge": func(q *consumer.Queue, _, _ consumer.Received) error {
-			return q.Purge(context.Background())
+			return q.PurgeTo(context.Background(), nil)
 		},
 		"nothing to discard": editDeleted(lease.Discard),
 		"nothing to redrive": editDeleted(lease.Redrive),

@@ -66,7 +66,7 @@ func (s *session) serve(ctx context.Context) (opened bool, err error) {
 	if err := s.ownership.awaitOwnership(ctx); err != nil {
 		return false, err
 	}
-	s.ownership.home.Release(ctx, s.ownership.queue)
+	s.ownership.home.HandOff(ctx, s.ownership.queue)
 	s.spawn(s.committer.Run)
 	s.assignment.opened(s)
 	s.startOwners(ctx)
@@ -99,7 +99,7 @@ func (s *session) prepare(ctx context.Context) error {
 	s.window.Loaded(s.window.Missing()...) // Reset the partitions that sends wait for. Each new owner registers again.
 	var described *Ydb_Topic.DescribeTopicResult
 	var describing sync.WaitGroup
-	describing.Go(func() { described, _ = s.client.describeJournal(ctx) }) // after an error, EnsureSized tries again
+	describing.Go(func() { described, _ = s.client.describeJournal(ctx) }) // after an error, Ensure tries again
 	err := s.loadFirstTopology(ctx)
 	if err != nil {
 		cancel()
@@ -110,7 +110,7 @@ func (s *session) prepare(ctx context.Context) error {
 	}
 
 	active, _, _, _ := s.assignment.partitionCounts()
-	info, err := s.client.journals.EnsureSized(ctx, s.client.journalTopic, s.spec.newJournalPartitions(active), described)
+	info, err := s.client.journals.Ensure(ctx, s.client.journalTopic, s.spec.newJournalPartitions(active), described)
 	if err != nil {
 		return err
 	}

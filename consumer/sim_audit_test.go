@@ -124,7 +124,7 @@ func (a *audit) doubt(body string) {
 
 func (a *audit) purge() {
 	a.w.h.note("audit: purge")
-	a.retry("purge", func(ctx context.Context) error { return a.gateway().queue(a.q).Purge(ctx) })
+	a.retry("purge", func(ctx context.Context) error { return a.gateway().queue(a.q).PurgeTo(ctx, nil) })
 	clear(a.unfinished)
 }
 

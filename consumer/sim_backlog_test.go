@@ -120,7 +120,7 @@ func (w *world) purgeAll(q *simQueue) {
 	for try := range 5 {
 		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 		w.h.purging(p, w.gateways[0].name)
-		err := w.gateways[0].queue(q).Purge(ctx)
+		err := w.gateways[0].queue(q).PurgeTo(ctx, nil)
 		cancel()
 		w.h.end(&p.request, outcomeOf(err), err)
 		if err == nil {

@@ -331,7 +331,7 @@ func (w *world) purgeAt(ctx context.Context, q *simQueue, g *gateway) verdict {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	w.h.purging(p, g.name)
-	err := g.queue(q).Purge(ctx)
+	err := g.queue(q).PurgeTo(ctx, nil)
 	w.h.end(&p.request, outcomeOf(err), err)
 	return outcomeOf(err)
 }

@@ -177,8 +177,8 @@ func (c idCheck) deliverable(r simRecord, at moment) bool {
 		if below && p.verdict == done && p.over(at) {
 			return false
 		}
-		// A purge that has failed can still remove messages. With generations, it has cleared their IDs before it failed.
-		clearsLater := !p.over(at) || p.verdict != done && p.from.at.Before(c.w.upgradeAt)
+		// A purge that has failed can still remove messages. It has cleared their IDs before it failed.
+		clearsLater := !p.over(at)
 		purgedLater = purgedLater || clearsLater && r.send.from.before(p.to) && !r.stored.After(p.to.at)
 	}
 	_, delivered := r.firstDelivery()

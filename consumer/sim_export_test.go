@@ -11,7 +11,6 @@ import (
 	"sqsgate/consumer/internal/topology"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/format"
 	"sqsgate/internal/turns"
 	"sqsgate/internal/ydb"
 )
@@ -195,9 +194,6 @@ func (s LoopProbe) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen,
 	if next := f.lastMove + 1; next > firstLaneMove && next%(1<<movesPerMilli) == 0 && pl.machine.LastMove() < firstLaneMove {
 		pl.machine.SkipMovesTo(next)
 	}
-	opts := *pl.opts
-	opts.Level = func() format.Level { return format.Settings }
-	pl.opts = &opts
 	if f.committed > pl.machine.Cursor() {
 		pl.input(f.now, lease.Input{Kind: lease.Committed, Upto: f.committed})
 	}

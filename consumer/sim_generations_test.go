@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/format"
 )
 
 // The kinds of faults of the generations.
@@ -20,18 +19,6 @@ const (
 
 // generationLatency is the longest time that a call of the generations takes in each direction.
 const generationLatency = 60 * time.Millisecond
-
-// level returns the format level of the deployment. Before the upgrade it has two earlier levels in turn.
-func (w *world) level() format.Level {
-	switch left := time.Until(w.upgradeAt); {
-	case left <= 0:
-		return format.Latest
-	case left < w.plan.duration/6:
-		return format.Ranges
-	default:
-		return format.Settings
-	}
-}
 
 // wiredGenerations is a gateway's view of the generations of one queue. Its calls take time, and share the faults of the
 // gateway's wire. A new view knows of no purge.

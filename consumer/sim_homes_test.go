@@ -22,7 +22,7 @@ func (h clusterHome) Here(queue string) bool {
 }
 
 func (h clusterHome) Mandate(queue string) bool       { return h.c.Mandate(queue) }
-func (h clusterHome) Release(context.Context, string) {}
+func (h clusterHome) HandOff(context.Context, string) {}
 func (h clusterHome) Changed() <-chan struct{}        { return h.c.Changed() }
 
 // join adds a gateway to the gateway cluster, if the plan uses cluster mode.
@@ -32,7 +32,7 @@ func (w *world) join(g *gateway) consumer.Home {
 	}
 	var err error
 	g.cluster, err = cluster.Start(cluster.Options{
-		Coordination: &wiredCoordination{w: g.wire}, Topics: g.wire.topics(), Scheme: g.wire.scheme(), Database: "/local", StateRoot: "sqsgate",
+		Coordination: &wiredCoordination{w: g.wire}, Scheme: g.wire.scheme(), Database: "/local", StateRoot: "sqsgate",
 		Name: g.name, Peer: g.name + ":1", Protocols: members.Protocols{Min: 1, Max: 1}, Logger: w.logger(g.name),
 	})
 	if err != nil {

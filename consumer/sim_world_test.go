@@ -42,8 +42,6 @@ type world struct {
 	profile topicd.Profile
 	conn    atomic.Pointer[ydb.Conn]
 
-	upgradeAt time.Time // when the deployment reaches the latest format level
-
 	failedGenerationCalls, lostRaises countdown
 
 	queues     []*simQueue
@@ -319,7 +317,6 @@ func newWorld(t *testing.T, seed uint64, hits *testfault.Hits, keep testfault.Ke
 		}
 	})
 	keep(w.h.complete)
-	w.upgradeAt = time.Now().Add(w.plan.duration * time.Duration(seed%3) / 3)
 	w.server = testserver.Start(t, topicd.Options{
 		FS: w.fs, Profile: w.profile, Latency: w.plan.latency, MemTableBytes: 1 << 20, CacheBytes: 1 << 20,
 		Clock: &w.h.serverClock,
@@ -359,7 +356,7 @@ func (w *world) addGateway() {
 		Topics: g.wire.topics(), Scheme: g.wire.scheme(), Database: "/local", StateRoot: "sqsgate",
 		Address: g.name, BodyCacheBytes: w.plan.bodyCache, Logger: w.logger(g.name), Resolve: w.resolve,
 		ReadQuota: w.plan.readQuota, Writers: g.pool, Home: w.join(g),
-		Level: w.level, Clock: g.clock.Clock,
+		Clock: g.clock.Clock,
 	})
 	if err != nil {
 		w.t.Fatal(err)

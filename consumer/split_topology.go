@@ -106,12 +106,6 @@ func (a *assignment) lacksSplit() bool {
 	return false
 }
 
-func (a *assignment) ancestors(partition int64) []int64 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.partitions.Ancestors(partition)
-}
-
 func (a *assignment) parents(partition int64) (parents []int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

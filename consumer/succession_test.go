@@ -33,11 +33,11 @@ type fifoGateway struct {
 // succession is a FIFO queue whose owner can be replaced without noticing.
 type succession struct {
 	*stack
-	spec     consumer.Spec
-	legacy   bool // the queue has no purge generations
-	routing  *routing
-	gateways []*fifoGateway
-	closers  []func()
+	spec          consumer.Spec
+	purgesByMarks bool // see neverRaised
+	routing       *routing
+	gateways      []*fifoGateway
+	closers       []func()
 }
 
 // inEachFailover runs test for both scopes, on servers with and without deduplication of their own.
@@ -96,8 +96,9 @@ func (f *succession) beginTakeOver() *fifoGateway {
 		testcheck.Must(f.t, pool.Close(context.Background()))
 	})
 	of := f.spec
-	if !f.legacy {
-		of.Generations = g.view
+	of.Generations = g.view
+	if f.purgesByMarks {
+		of.Generations = neverRaised{g.view}
 	}
 	g.c = c
 	g.q = c.Queue(of)
@@ -187,7 +188,7 @@ func (g *fifoGateway) drain(want ...string) {
 
 func (g *fifoGateway) purge() {
 	g.s.t.Helper()
-	testcheck.Must(g.s.t, g.q.Purge(g.s.t.Context()))
+	testcheck.Must(g.s.t, g.q.PurgeTo(g.s.t.Context(), nil))
 }
 
 // fillReadahead writes more messages than an owner loads while it has one to deliver.

@@ -84,7 +84,7 @@ func TestMovingMessagesAreCounted(t *testing.T) {
 				s.wantNone(s.c.Queue(of), 0)
 				want(consumer.Counts{InFlight: 3})
 				s.restart()
-				testcheck.Must(s.t, s.c.Queue(of).Purge(t.Context())) // a purge does not cancel moves
+				testcheck.Must(s.t, s.c.Queue(of).PurgeTo(t.Context(), nil)) // a purge does not cancel moves
 				want(consumer.Counts{InFlight: 3})
 				remove()
 				testcheck.Elapse(time.Minute)

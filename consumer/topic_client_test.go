@@ -27,12 +27,12 @@ func TestPurgeNeedsACompleteDescription(t *testing.T) {
 		q := s.standard()
 		s.wantCounts(q, 2, 0, 0)
 		release := s.control.IncompleteDescriptions(topic, 1, always)
-		if err := q.Purge(t.Context()); !errors.Is(err, consumer.ErrUnavailable) {
+		if err := q.PurgeTo(t.Context(), nil); !errors.Is(err, consumer.ErrUnavailable) {
 			t.Errorf("a purge without a complete description returned %v, want ErrUnavailable", err)
 		}
 		release()
 		s.control.IncompleteDescriptions(topic, 1, 3)
-		testcheck.Must(s.t, q.Purge(t.Context()))
+		testcheck.Must(s.t, q.PurgeTo(t.Context(), nil))
 		s.wantNone(q, time.Second)
 	})
 }
@@ -129,7 +129,7 @@ func TestPurgeRejectsADescriptionFromBeforeAKnownSplit(t *testing.T) {
 		s.write(1, plain("child")...)
 		testcheck.Elapse(time.Second)
 		node.frozen.Store(true)
-		if err := q.Purge(t.Context()); !errors.Is(err, consumer.ErrUnavailable) {
+		if err := q.PurgeTo(t.Context(), nil); !errors.Is(err, consumer.ErrUnavailable) {
 			t.Errorf("the purge returned %v, want ErrUnavailable", err)
 		}
 	})

@@ -168,7 +168,7 @@ func TestPurgeStopsAtTheEndOfEachPartition(t *testing.T) {
 		s.wantOnly(q, "a1", "b4", "c2")
 		s.wantCommits(1, 4, 2)
 
-		testcheck.Must(t, q.Purge(t.Context()))
+		testcheck.Must(t, q.PurgeTo(t.Context(), nil))
 		s.add("a2", "c3")
 		s.wantOnly(q, "a2", "c3")
 		s.wantCommits(2, 5, 3)

@@ -11,7 +11,6 @@ import (
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/operator"
-	"sqsgate/internal/format"
 )
 
 // These bound the search of a dead-letter queue for the queues to which its messages would return.
@@ -24,7 +23,7 @@ const (
 // send. mayMove has checked only the queues that still use the dead-letter queue. t.Cursor must be set.
 func (s *Server) mustConfine(ctx context.Context, c *call, source *broker.Queue, t *catalog.Task) bool {
 	switch {
-	case t.Destination != "" || s.opts.Catalog.Level() < format.Cursors:
+	case t.Destination != "":
 		return false
 	case c.caller != nil && !c.caller.Allows("SendMessage", ""):
 		return true

@@ -35,10 +35,10 @@ func (s *Server) NewConsole(opts ConsoleOptions) (*Console, error) {
 	opts.Catalog = s.opts.Catalog
 	opts.Endpoint = cmp.Or(s.opts.PublicURL, opts.Endpoint)
 	opts.Account = s.opts.Account
-	return console.New(opts, consoleView{s.overview, s.broker, s})
+	return console.New(opts)
 }
 
-// consoleView implements console.Gateway and console.Extension.
+// consoleView implements console.Gateway.
 type consoleView struct {
 	*overview.Overview
 	*broker.Broker

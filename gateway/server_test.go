@@ -216,13 +216,6 @@ func TestFaultTable(t *testing.T) {
 	}
 }
 
-func TestAPurgeThatWaitsForTheUpgradeMentionsTasks(t *testing.T) {
-	t.Parallel()
-	if e := toAPIError(consumer.ErrPurgeNeedsUpgrade); !strings.Contains(e.Message, "move tasks and replays") {
-		t.Errorf("the error is %q", e.Message)
-	}
-}
-
 func TestToAPIError(t *testing.T) {
 	t.Parallel()
 	tests := []struct {

@@ -3,8 +3,5 @@
 //
 // Each gateway publishes a [Registration]. A [Roster] is the membership that follows from all of
 // them. The package is pure: it has no I/O, goroutine, lock or clock, so gateways that have read the
-// same registrations agree. Package cluster publishes and reads them.
-//
-// [Record] and [View] decode the heartbeat log of earlier versions, which a gateway reads before it
-// joins to find out whether any of those still run. FORMAT.md describes both formats.
+// same registrations agree. Package cluster publishes and reads them. FORMAT.md describes their format.
 package members

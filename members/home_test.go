@@ -58,3 +58,24 @@ func TestShardOwnersAreStable(t *testing.T) {
 		t.Errorf("losing one of four gateways moved %d other shards of %d queues", moved, queues)
 	}
 }
+
+func TestOnlyQueuesOfTheLeaverMove(t *testing.T) {
+	const queues = 3000
+	all := members.NewRoster([]registration{active(1, "a"), active(2, "b"), active(3, "c")})
+	rest := members.NewRoster([]registration{active(1, "a"), active(3, "c")})
+
+	count := map[string]int{}
+	for i := range queues {
+		q := fmt.Sprint("q", i)
+		was, _ := all.Owner(q)
+		count[was.Name]++
+		if now, ok := rest.Owner(q); !ok || (was.Name != "b" && now.ID != was.ID) {
+			t.Fatalf("%s moved from %s to %s", q, was.Name, now.Name)
+		}
+	}
+	for _, name := range []string{"a", "b", "c"} {
+		if n := count[name]; n < queues/3*8/10 || n > queues/3*12/10 {
+			t.Errorf("%s has %d of %d queues", name, n, queues)
+		}
+	}
+}

@@ -8,8 +8,7 @@ type Member struct {
 	Name      string // decides which queues it owns
 	Peer      string // address for other gateways; empty if it is standalone
 	Protocols Protocols
-	Joined    int64 // order of its registration; in a View, the offset of its Join
-	Last      int64 // equal to Joined; in a View, the offset of its last record
+	Joined    int64 // order of its registration
 }
 
 // ID identifies a gateway process. It is random.
@@ -29,6 +28,6 @@ const (
 	MaxPeer = 255
 )
 
-// ErrFormat means that data is not a record or registration of a known format.
+// ErrFormat means that data is not a registration of a known format.
 // Readers skip it, because other programs may have written it.
-var ErrFormat = errors.New("members: not a record")
+var ErrFormat = errors.New("members: not a registration")

@@ -29,7 +29,7 @@ type Registration struct {
 	// Probes are the gateway's results for the gateways that are joining or that it cannot
 	// connect to: the error text, or "" for success.
 	Probes map[ID]string
-	// Renewal rises whenever the gateway shows that it is alive. It is 0 in releases before format level 6.
+	// Renewal rises whenever the gateway shows that it is alive.
 	Renewal uint64
 	// Ignored lists the registrations that the gateway takes for those of dead gateways, each by a
 	// fingerprint of its order and data.
@@ -41,7 +41,7 @@ type Registration struct {
 // Member returns the registered gateway as a member.
 func (r *Registration) Member() Member {
 	order := int64(r.Order) //nolint:gosec // a counter
-	return Member{ID: r.ID, Name: r.Name, Peer: r.Peer, Protocols: r.Protocols, Joined: order, Last: order}
+	return Member{ID: r.ID, Name: r.Name, Peer: r.Peer, Protocols: r.Protocols, Joined: order}
 }
 
 // registrationFormat is the version of the JSON form. New fields do not change it.

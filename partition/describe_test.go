@@ -52,7 +52,7 @@ func TestMapIsDescribedOnceAndRenewed(t *testing.T) {
 	})
 }
 
-// A gateway that only receives learns of a new partition from its messages, and needs its depth.
+// A gateway that only receives learns of a new partition from its messages.
 func TestMapWithDescribesAnUnknownPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScripted(Info{ID: 0, Active: true})

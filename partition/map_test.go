@@ -140,7 +140,7 @@ func TestMapIgnoresAChainThatIsNotInByteOrder(t *testing.T) {
 	}
 }
 
-func TestMapDepth(t *testing.T) {
+func TestMapAfterSplits(t *testing.T) {
 	m, err := NewMap([]Info{
 		{ID: 0, Children: []int64{1, 2}},
 		{ID: 1, Active: true, To: []byte{0x80}, Parents: []int64{0}},
@@ -151,11 +151,6 @@ func TestMapDepth(t *testing.T) {
 	})
 	if err != nil {
 		t.Fatal(err)
-	}
-	for id, want := range map[int64]int{0: 0, 1: 1, 2: 1, 3: 2, 4: 2, 9: 1, 77: 0} {
-		if got := m.Depth(id); got != want {
-			t.Errorf("depth of %d: %d, want %d", id, got, want)
-		}
 	}
 	if got := fmt.Sprint(m.Active()); got != "[1 3 4]" {
 		t.Errorf("active %s", got)

@@ -148,9 +148,6 @@ func TestAllPartitionsSplitRepeatedlyBetweenTwoCalls(t *testing.T) {
 		batch := spanningBatch("late")
 		for i, r := range p.Write(t.Context(), fifo, batch) {
 			s.check(t, r, string(batch[i].Record.Data))
-			if want := int(r.Partition-spannedPartitions)/2%splits + 1; r.Depth != want {
-				t.Errorf("partition %d has the depth %d, want %d", r.Partition, r.Depth, want)
-			}
 		}
 
 		stored := 0

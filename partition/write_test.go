@@ -238,10 +238,10 @@ func TestSplitMovesMessagesInOrder(t *testing.T) {
 				send(6)
 				send(7)
 				close(read)
-				depths := map[int64]int{}
+				written := map[int64]bool{}
 				for range 7 {
 					r := <-done
-					depths[r.Partition] = r.Depth
+					written[r.Partition] = true
 				}
 				m, err := p.Map(t.Context(), standard.Path)
 				if err != nil {
@@ -255,8 +255,8 @@ func TestSplitMovesMessagesInOrder(t *testing.T) {
 				if got := fmt.Sprint(s.bodies(0), s.bodies(id)); got != want {
 					t.Errorf("logs %s, want %s", got, want)
 				}
-				if depths[id] != 1 {
-					t.Errorf("depths %v", depths)
+				if !written[id] {
+					t.Errorf("the results name the partitions %v, want %d among them", written, id)
 				}
 				closePool(t, p)
 			})

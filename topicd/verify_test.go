@@ -36,7 +36,7 @@ func TestNewerSchemeChangesNothing(t *testing.T) {
 		return files
 	}
 	before := contents()
-	if _, err := VerifyStore(t.Context(), dir, nil); !errors.Is(err, store.ErrVersion) {
+	if _, err := VerifyStore(t.Context(), dir, 0, nil); !errors.Is(err, store.ErrVersion) {
 		t.Errorf("VerifyStore: %v, want ErrVersion", err)
 	}
 	if _, err := New(Options{DataDir: dir}); !errors.Is(err, store.ErrVersion) {

@@ -146,9 +146,8 @@ Skipped 1 message: behind a message of the same group that was in flight or skip
 
 func TestRedriveWarnsOfOtherConsumers(t *testing.T) {
 	for status, want := range map[int]string{
-		http.StatusOK:         "Warning: orders:5 to retry\n",
-		http.StatusBadRequest: "Warning: The gateway runs an earlier release",
-		http.StatusNotFound:   "Warning: The other consumers of the destination are not known: ",
+		http.StatusOK:       "Warning: orders:5 to retry\n",
+		http.StatusNotFound: "Warning: The other consumers of the destination are not known: ",
 	} {
 		web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/api/queues/q" {
@@ -160,10 +159,6 @@ func TestRedriveWarnsOfOtherConsumers(t *testing.T) {
 				return
 			}
 			w.WriteHeader(status)
-			if status == http.StatusBadRequest {
-				_, _ = io.WriteString(w, `{"version": 1, "error": "parameter \"origins\" is not known: this path takes no parameters"}`)
-				return
-			}
 			_, _ = io.WriteString(w, `{"version": 1, "warnings": ["`+r.FormValue("origins")+" to "+r.FormValue("to")+`"]}`)
 		}))
 

@@ -25,7 +25,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"sqsgate/config"
-	"sqsgate/gateway"
+	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/peers"
 	"sqsgate/topicd"
@@ -312,7 +312,7 @@ func walkTopicPort(t *testing.T, p *gatewayProcess) []anonymousCall {
 func walkPeerPort(t *testing.T, p *gatewayProcess) []anonymousCall {
 	t.Helper()
 	_, id := p.membership.cluster.Members()
-	o := peers.Options{Database: "/local", StateRoot: p.cfg.StateRoot, Name: "other", Min: gateway.PeerProtocolMin, Max: gateway.PeerProtocolMax}
+	o := peers.Options{Database: "/local", StateRoot: p.cfg.StateRoot, Name: "other", Min: uint32(format.Latest), Max: uint32(format.Latest)}
 	err := peers.Probe(t.Context(), o, p.addresses().Peer, id[:])
 	handshake := anonymousCall{name: "the peer handshake", rejected: err != nil && strings.Contains(err.Error(), "secret")}
 

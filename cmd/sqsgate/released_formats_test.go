@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"path"
@@ -8,9 +9,7 @@ import (
 	"time"
 
 	"sqsgate/consumer/journal"
-	"sqsgate/consumer/lease"
 	"sqsgate/gateway/catalog"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
@@ -26,8 +25,8 @@ func (g *embeddedGateway) checkCompactSnapshots() {
 		recovery, _, err := journal.Inspect(g.t.Context(), g.process.conn.Topics(), topic, 0, journal.Key{Incarnation: q.Incarnation})
 		testcheck.Must(g.t, err)
 
-		if got := lease.SnapshotLevel(recovery.Snapshot); got < format.Generations {
-			g.t.Errorf("the snapshot of %s has format level %d, want at least %d", name, got, format.Generations)
+		if !bytes.HasPrefix(recovery.Snapshot, []byte{11}) {
+			g.t.Errorf("the snapshot of %s does not have version 11", name)
 		}
 	}
 }

@@ -59,24 +59,24 @@ var releases = []struct {
 	level        format.Level
 	validHandles bool // the format of its receipt handles is still accepted
 }{
-	{commit: "83272d2", level: format.Initial},
-	{commit: "14ebcc1", level: format.Peers, validHandles: true},
-	{commit: "42b783e", level: format.Settings, validHandles: true},
-	{commit: "28a8a19", level: format.Cursors, validHandles: true},
-	{commit: "f51f5a36", level: format.Ranges, validHandles: true},
-	{commit: "ae50e20a", level: format.Generations, validHandles: true},
-	{commit: "cc37f734", level: format.DefaultGroups, validHandles: true},
-	{commit: "f6a11395", level: format.Bounds, validHandles: true},
-	{commit: "04349f1a", level: format.Bounds, validHandles: true},
-	{commit: "8f7ee287", level: format.Bounds, validHandles: true},
-	{commit: "b7d56747", level: format.Bounds, validHandles: true},
-	{commit: "cac85294", level: format.Bounds, validHandles: true},
-	{commit: "8dba1fa1", level: format.Bounds, validHandles: true},
-	{commit: "99b5e7fd", level: format.Bounds, validHandles: true},
-	{commit: "68e0af75", level: format.Bounds, validHandles: true},
-	{commit: "ba8237ec", level: format.Bounds, validHandles: true},
-	{commit: "18ef2049", level: format.Bounds, validHandles: true},
-	{commit: "fcfbfd46", level: format.Bounds, validHandles: true},
+	{commit: "83272d2", level: 1},
+	{commit: "14ebcc1", level: 2, validHandles: true},
+	{commit: "42b783e", level: 3, validHandles: true},
+	{commit: "28a8a19", level: 4, validHandles: true},
+	{commit: "f51f5a36", level: 5, validHandles: true},
+	{commit: "ae50e20a", level: 6, validHandles: true},
+	{commit: "cc37f734", level: 7, validHandles: true},
+	{commit: "f6a11395", level: 8, validHandles: true},
+	{commit: "04349f1a", level: 8, validHandles: true},
+	{commit: "8f7ee287", level: 8, validHandles: true},
+	{commit: "b7d56747", level: 8, validHandles: true},
+	{commit: "cac85294", level: 8, validHandles: true},
+	{commit: "8dba1fa1", level: 8, validHandles: true},
+	{commit: "99b5e7fd", level: 8, validHandles: true},
+	{commit: "68e0af75", level: 8, validHandles: true},
+	{commit: "ba8237ec", level: 8, validHandles: true},
+	{commit: "18ef2049", level: 8, validHandles: true},
+	{commit: "fcfbfd46", level: 8, validHandles: true},
 }
 
 // TestReleasedData serves a data directory that a released binary wrote. Virtual time starts when it
@@ -86,17 +86,17 @@ func TestReleasedData(t *testing.T) {
 	for _, release := range releases {
 		t.Run(release.commit, func(t *testing.T) {
 			dir, want := unpackRelease(t, release.commit)
-			if _, err := topicd.VerifyStore(t.Context(), dir, nil); err != nil {
+			if _, err := topicd.VerifyStore(t.Context(), dir, 0, nil); err != nil {
 				t.Fatal(err)
 			}
 			synctest.Test(t, func(t *testing.T) {
 				testcheck.Sleep(time.Until(want.Written))
 				g := startEmbedded(t, dir)
-				if release.level >= format.Generations {
+				if release.level >= 6 {
 					g.checkCompactSnapshots()
 					g.checkGenerations(want)
 				}
-				if release.level >= format.Cursors { // Its SNS subscriptions need no conversion.
+				if release.level >= 4 { // Its SNS subscriptions need no conversion.
 					g.checkCursors(want.SNS)
 				}
 				g.checkQueues(want)
@@ -132,7 +132,7 @@ func TestReleasedData(t *testing.T) {
 				testcheck.Sleep(time.Until(want.Written.Add(600 * time.Second)))
 				g.checkReceives(want, returning...)
 				g.checkNewMessages(want)
-				if release.level >= format.DefaultGroups {
+				if release.level >= 7 {
 					g.checkReceiveOnly()
 				}
 				g.checkSecondQueues(want)

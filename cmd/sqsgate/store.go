@@ -23,7 +23,7 @@ type verifyCommand struct {
 // Run prints a summary. If the directory is corrupt, the error names the file.
 func (c *verifyCommand) Run(ctx context.Context, p *process) error {
 	log := slog.New(slog.NewTextHandler(p.stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	found, err := topicd.VerifyStoreUpTo(ctx, c.Dir, uint32(format.Latest), log)
+	found, err := topicd.VerifyStore(ctx, c.Dir, uint32(format.Latest), log)
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"sqsgate/config"
-	"sqsgate/gateway"
+	"sqsgate/internal/format"
 	"sqsgate/internal/testca"
 	"sqsgate/internal/testcheck"
 	"sqsgate/peers"
@@ -121,7 +121,7 @@ func TestPeerPortRequiresItsSecretAndACertificate(t *testing.T) {
 		"no TLS":         {secret, nil, false},
 	} {
 		o := peers.Options{
-			Database: "/local", StateRoot: p.cfg.StateRoot, Name: "other", Min: gateway.PeerProtocolMin, Max: gateway.PeerProtocolMax,
+			Database: "/local", StateRoot: p.cfg.StateRoot, Name: "other", Min: uint32(format.Latest), Max: uint32(format.Latest),
 			Secrets: [][]byte{[]byte(tt.secret)}, TLS: tt.client,
 		}
 		if err := peers.Probe(t.Context(), o, p.membership.address, id[:]); (err == nil) != tt.accepted {

@@ -49,7 +49,7 @@ func (s *server) apply(plan *migrate.Plan) {
 	}
 
 	testcheck.Must(s.t, s.front.Declare(s.t.Context(), queues))
-	testcheck.Must(s.t, s.front.DeclareTopics(s.t.Context(), plan.Topics))
+	testcheck.Must(s.t, s.front.DeclareAll(s.t.Context(), nil, plan.Topics))
 }
 
 func (s *server) set(name string, attributes values) {

@@ -74,7 +74,7 @@ func TestSplitAcknowledgements(t *testing.T) {
 		conn := testserver.Start(t, topicd.Options{}).Conn
 		const path = "/local/sqsgate/journal"
 		topics := journal.Topics{Topics: conn.Topics(), Scheme: conn.Scheme()}
-		_, err := topics.Ensure(t.Context(), path)
+		_, err := topics.Ensure(t.Context(), path, 1, nil)
 		testcheck.Must(t, err)
 
 		split := &splitting{TopicServiceClient: conn.Topics(), pass: make(chan struct{}, 1)}

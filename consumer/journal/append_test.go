@@ -16,7 +16,6 @@ import (
 
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -80,10 +79,10 @@ func TestOverlappingAppendsAreRecoveredInOrder(t *testing.T) {
 			acknowledge := control.HoldAcks(o.Path)
 			for range log.MaxInFlight() {
 				ops := deletion(int64(2 * len(want)))
-				testcheck.Must(t, log.AppendAt(format.Latest, 0, ops, nil))
+				testcheck.Must(t, log.Append(0, ops, nil))
 				want = append(want, ops...)
 			}
-			if log.AppendAt(format.Latest, 0, deletion(1000), nil) == nil {
+			if log.Append(0, deletion(1000), nil) == nil {
 				t.Fatal("an append beyond the limit was accepted")
 			}
 
@@ -106,15 +105,15 @@ func TestOverlappingAppendsAreRecoveredInOrder(t *testing.T) {
 	})
 }
 
-// AppendAt has returned before the send fails, so only an Ack can report the failure.
+// Append has returned before the send fails, so only an Ack can report the failure.
 func TestOverlappingAppendReportsThatItWasNotSent(t *testing.T) {
 	withJournal(t, func(t *testing.T, o journal.Options, control *topicd.Control) {
 		server, log, acks := openRemote(t, o)
 		defer control.HoldAcks(o.Path)()
-		testcheck.Must(t, log.AppendAt(format.Latest, 0, deletion(0), nil))
+		testcheck.Must(t, log.Append(0, deletion(0), nil))
 
 		server.beforeSend = func(context.Context) error { return errors.New("the request cannot be sent") }
-		testcheck.Must(t, log.AppendAt(format.Latest, 0, deletion(2), nil))
+		testcheck.Must(t, log.Append(0, deletion(2), nil))
 		synctest.Wait()
 		if len(acks) != 1 || (<-acks).Err == nil {
 			t.Error("no Ack reports the failure")
@@ -138,7 +137,7 @@ func TestLargeAppendDoesNotBlockForever(t *testing.T) {
 		}
 
 		began := time.Now()
-		err := log.AppendAt(format.Latest, 0, nil, bytes.Repeat([]byte{snapshotVersion}, 5<<20))
+		err := log.Append(0, nil, bytes.Repeat([]byte{snapshotVersion}, 5<<20))
 		if took := time.Since(began); !errors.Is(err, ydb.ErrNoResponse) || took != time.Minute {
 			t.Errorf("got %v after %v, want ErrNoResponse after a minute", err, took)
 		}
@@ -153,7 +152,7 @@ func TestRecoveryEndsAtALostAppend(t *testing.T) {
 			mend := control.Intercept(func(p topicd.Passing) topicd.Fault {
 				return topicd.Fault{Drop: lost && p.Direction == topicd.FromClient}
 			})
-			testcheck.Must(t, log.AppendAt(format.Latest, 0, deletion(int64(2*offset)), nil))
+			testcheck.Must(t, log.Append(0, deletion(int64(2*offset)), nil))
 			synctest.Wait()
 			mend()
 		}

@@ -4,7 +4,7 @@
 // [Topics.Ensure] creates that topic. [Open] takes a partition over, and returns its [Log] and the recorded state.
 // [Inspect] reads that state without taking the partition over.
 //
-// [Log.AppendAt] adds records; a response that depends on them may be sent
+// [Log.Append] adds records; a response that depends on them may be sent
 // once Options.Acked reports success. Several appends may be in flight. They are acknowledged in
 // order, and none after one that failed. An error is final for a Log: the owner closes it,
 // opens it again and recovers.

@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc"
 
 	"sqsgate/consumer/journal"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
@@ -37,7 +36,7 @@ func newEnding(t *testing.T, accepted int) *ending {
 	t.Helper()
 	server := testserver.Start(t, topicd.Options{})
 	topics := journal.Topics{Topics: server.Conn.Topics(), Scheme: server.Conn.Scheme()}
-	_, err := topics.Ensure(t.Context(), endingPath)
+	_, err := topics.Ensure(t.Context(), endingPath, 1, nil)
 	testcheck.Must(t, err)
 
 	return &ending{TopicServiceClient: server.Conn.Topics(), control: server.Control, accepted: accepted, sendErr: io.EOF}
@@ -120,7 +119,7 @@ func TestAppendReportsWhyItsSessionEnded(t *testing.T) {
 				log, acks := newEnding(t, test.accepted).open(t)
 
 				// The append fails at once only if the status has already arrived.
-				if err := log.AppendAt(format.Latest, 0, nil, test.snapshot); err != nil {
+				if err := log.Append(0, nil, test.snapshot); err != nil {
 					wantUnavailable(t, err)
 				}
 				wantUnavailableAck(t, acks)
@@ -137,7 +136,7 @@ func TestLateAppendReportsWhyItsSessionEnded(t *testing.T) {
 		server.control.KillSessions(endingPath)
 		wantUnavailableAck(t, acks)
 
-		wantUnavailable(t, log.AppendAt(format.Latest, 0, nil, nil))
+		wantUnavailable(t, log.Append(0, nil, nil))
 	})
 }
 
@@ -147,7 +146,7 @@ func TestAppendReportsThatItWasNotSent(t *testing.T) {
 		server.sendErr = errors.New("the request cannot be sent")
 		log, _ := server.open(t)
 
-		if err := log.AppendAt(format.Latest, 0, nil, nil); !errors.Is(err, server.sendErr) {
+		if err := log.Append(0, nil, nil); !errors.Is(err, server.sendErr) {
 			t.Errorf("got %v, want the error of the stream", err)
 		}
 	})

@@ -14,7 +14,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"sqsgate/consumer/journal"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -78,7 +77,7 @@ func TestAppendFailsUnlessItWasWritten(t *testing.T) {
 			defer log.Close()
 
 			changeAcks(control, change)
-			testcheck.Must(t, log.AppendAt(format.Latest, 0, nil, nil))
+			testcheck.Must(t, log.Append(0, nil, nil))
 			if err := (<-acks).Err; err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("the append ended with %v, want %q", err, want)
 			}
@@ -122,7 +121,7 @@ func appendDelete(t *testing.T, o journal.Options, offset int64) {
 	testcheck.Must(t, err)
 	defer log.Close()
 
-	testcheck.Must(t, log.AppendAt(format.Latest, 0, deletion(offset), nil))
+	testcheck.Must(t, log.Append(0, deletion(offset), nil))
 	synctest.Wait()
 }
 
@@ -214,7 +213,7 @@ func TestRecoveryReportsTheLatestClockAndItsSize(t *testing.T) {
 		_, log, _ := openRemote(t, o)
 		began := time.Now()
 		for _, wallclock := range []int64{1000, 3000, 2000} {
-			testcheck.Must(t, log.AppendAt(format.Latest, wallclock, nil, nil))
+			testcheck.Must(t, log.Append(wallclock, nil, nil))
 			testcheck.Elapse(time.Second)
 		}
 

@@ -25,6 +25,13 @@ const (
 	maxChunk = 512<<10 - 256
 )
 
+// The versions of a record. The older ones are named for what they lack.
+const (
+	withoutIDs    = 1 // deduplication IDs
+	withoutDelays = 2 // delayed messages
+	latestVersion = byte(format.Latest)
+)
+
 type recordType uint8
 
 const (
@@ -60,7 +67,7 @@ type record struct {
 
 func (r *record) encode() []byte {
 	b := make([]byte, 0, 64+24*len(r.ops)+len(r.chunkBytes)+len(r.owner))
-	b = append(b, magic0, magic1, versionFor(r.ops), byte(r.typ))
+	b = append(b, magic0, magic1, latestVersion, byte(r.typ))
 	b = binary.BigEndian.AppendUint64(b, r.key.Incarnation)
 	b = binary.AppendUvarint(b, uint64(r.key.Partition))
 	b = binary.AppendUvarint(b, uint64(r.epoch))
@@ -92,8 +99,8 @@ func decode(b []byte) (*record, error) {
 	}
 
 	// The version is checked after the checksum, so that corruption is not reported as a need to upgrade.
-	if latest := versionAt(format.Latest); b[2] > latest {
-		return nil, fmt.Errorf("%w: record version %d needs a newer sqsgate (this one reads up to version %d); upgrade instead of resetting the journal", ErrDamaged, b[2], latest)
+	if b[2] > latestVersion {
+		return nil, fmt.Errorf("%w: record version %d needs a newer sqsgate (this one reads up to version %d); upgrade instead of resetting the journal", ErrDamaged, b[2], latestVersion)
 	}
 	if b[2] < withoutIDs {
 		return nil, fmt.Errorf("%w: unsupported record version %d", ErrDamaged, b[2])

@@ -60,10 +60,7 @@ func TestRecordRoundTrip(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			r.version = 3
-			if name == "checkpoint" { // older gateways must be able to read all others
-				r.version = 4
-			}
+			r.version = 8
 			if diff := cmp.Diff(r, got, cmp.AllowUnexported(record{})); diff != "" {
 				t.Errorf("decoded record differs (-want +got):\n%s", diff)
 			}

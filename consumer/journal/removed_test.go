@@ -27,7 +27,7 @@ func removeDuringScan(t *testing.T, fault topicd.Fault) {
 		const path = "/local/sqsgate/journal"
 		server := testserver.Start(t, topicd.Options{})
 		conn := server.Conn
-		_, err := (&journal.Topics{Topics: conn.Topics(), Scheme: conn.Scheme()}).Ensure(t.Context(), path)
+		_, err := (&journal.Topics{Topics: conn.Topics(), Scheme: conn.Scheme()}).Ensure(t.Context(), path, 1, nil)
 		testcheck.Must(t, err)
 		open := func(key journal.Key, scan *journal.Scan) (*journal.Log, error) {
 			log, _, err := journal.Open(t.Context(), journal.Options{

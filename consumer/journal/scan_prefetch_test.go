@@ -22,7 +22,7 @@ func TestReplayIncludesAppendsAfterThePrefetch(t *testing.T) {
 		conn := testserver.Start(t, topicd.Options{}).Conn
 		const path = "/local/sqsgate/journal"
 		topics := journal.Topics{Topics: conn.Topics(), Scheme: conn.Scheme()}
-		_, err := topics.Ensure(t.Context(), path)
+		_, err := topics.Ensure(t.Context(), path, 1, nil)
 		testcheck.Must(t, err)
 		acks := make(chan journal.Ack, 1)
 		options := journal.Options{Topics: conn.Topics(), Path: path, Key: journal.Key{Incarnation: 1}, Acked: func(a journal.Ack) { acks <- a }}

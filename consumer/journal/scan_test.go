@@ -22,7 +22,7 @@ func TestScan(t *testing.T) {
 		conn := testserver.Start(t, topicd.Options{}).Conn
 		const path, keys = "/local/sqsgate/journal", 6
 		topics := journal.Topics{Topics: conn.Topics(), Scheme: conn.Scheme()}
-		_, err := topics.Ensure(t.Context(), path)
+		_, err := topics.Ensure(t.Context(), path, 1, nil)
 		testcheck.Must(t, err)
 		key := func(p int64) journal.Key { return journal.Key{Incarnation: 1, Partition: p} }
 		open := func(p int64, scan *journal.Scan) (*journal.Log, journal.Recovery, chan journal.Ack) {

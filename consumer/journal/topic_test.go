@@ -32,7 +32,7 @@ func removeDespite(t *testing.T, fault func(control *topicd.Control, path string
 	control := server.Control
 	topic := journal.Path(stateRoot, "q", "c", 1)
 	topics := &journal.Topics{Topics: conn.Topics(), Scheme: conn.Scheme(), Logger: slog.New(slog.DiscardHandler)}
-	if _, err := topics.Ensure(t.Context(), topic); err != nil {
+	if _, err := topics.Ensure(t.Context(), topic, 1, nil); err != nil {
 		t.Fatal(err)
 	}
 	remove := func() error { return journal.Remove(t.Context(), conn.Topics(), conn.Scheme(), stateRoot, topic) }

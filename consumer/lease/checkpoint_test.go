@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 )
 
@@ -42,16 +41,6 @@ func TestCheckpointIsSafeAfterEachOp(t *testing.T) {
 	}
 }
 
-// Gateways of peer protocol 3 read snapshots up to version 7.
-func TestSnapshotVersionFollowsTheCheckpoint(t *testing.T) {
-	m := lease.New(passThrough)
-	without := m.Snapshot(nil)[0]
-	m.SetCheckpoint(1, nil)
-	if with := m.Snapshot(nil)[0]; without != 7 || with != 8 {
-		t.Errorf("the version is %d without a checkpoint and %d with one", without, with)
-	}
-}
-
 func TestDuplicatesStayUntilTheyAreReleased(t *testing.T) {
 	const hour = 3_600_000
 	m := lease.New(passThrough)
@@ -75,11 +64,10 @@ func TestCursorTimeLastsAsLongAsItsCursor(t *testing.T) {
 	live, recovered := lease.New(passThrough), lease.New(passThrough)
 	for _, step := range []struct {
 		cursors, times, want map[uint64]int64
-		level                format.Level
 	}{
-		{map[uint64]int64{1: 3, 2: 4}, map[uint64]int64{1: 1000, 2: 0, 3: 1000}, map[uint64]int64{1: 1000}, format.Ranges},
-		{map[uint64]int64{1: 5, 2: 6}, map[uint64]int64{2: 2000}, map[uint64]int64{1: 1000, 2: 2000}, format.Ranges},
-		{nil, nil, nil, format.Cursors},
+		{map[uint64]int64{1: 3, 2: 4}, map[uint64]int64{1: 1000, 2: 0, 3: 1000}, map[uint64]int64{1: 1000}},
+		{map[uint64]int64{1: 5, 2: 6}, map[uint64]int64{2: 2000}, map[uint64]int64{1: 1000, 2: 2000}},
+		{nil, nil, nil},
 	} {
 		live.SetCheckpoint(10, step.cursors)
 		live.SetCursorTimes(step.times)
@@ -91,9 +79,6 @@ func TestCursorTimeLastsAsLongAsItsCursor(t *testing.T) {
 		testcheck.Must(t, restored.Restore(snapshot))
 		if !maps.Equal(recovered.CursorTimes(), step.want) || !maps.Equal(restored.CursorTimes(), step.want) {
 			t.Errorf("the ops give %v and the snapshot %v, want %v", recovered.CursorTimes(), restored.CursorTimes(), step.want)
-		}
-		if level := lease.SnapshotLevel(snapshot); level != step.level {
-			t.Errorf("the snapshot with the times %v has level %d, want %d", step.want, level, step.level)
 		}
 	}
 }

@@ -14,18 +14,16 @@ const (
 
 // delayEncoder encodes a snapshot's delay section: ranges of messages with their sent time, due time and group.
 type delayEncoder struct {
-	recording
+	all bool // see eachRecorded
 
 	body  []byte
 	runs  uint64
-	named map[Hash]uint64 // the number assigned to each group; only the latest snapshot version uses it
+	named map[Hash]uint64 // the number assigned to each group
 	// These fields describe the previously encoded range.
 	end, sent, delay int64
 	group            Hash
 
-	// If either of these is set, the snapshot needs the latest version.
-	numbered bool    // a range refers to a group by its number
-	large    []int64 // the offsets of the large messages
+	large []int64 // the offsets of the large messages
 }
 
 func (e *delayEncoder) put(run Op) {
@@ -55,14 +53,11 @@ func (e *delayEncoder) putGroup(group Hash) {
 	}
 	if number, ok := e.named[group]; ok {
 		e.body = binary.AppendUvarint(e.body, delayNumbered+number)
-		e.numbered = true
 		return
 	}
 	e.body = append(e.body, delayNamed)
 	e.body = append(e.body, group[:]...)
-	if e.latest {
-		e.named[group] = uint64(len(e.named))
-	}
+	e.named[group] = uint64(len(e.named))
 }
 
 // appendDelays encodes the delayed messages, and the other messages whose metadata the snapshot stores. The leading count is
@@ -73,7 +68,7 @@ func (m *Machine) appendDelays(dst []byte, e *delayEncoder) []byte {
 	}
 	e.named = make(map[Hash]uint64)
 	var run Op
-	m.eachDelayed(e.recording, func(offset, sent, due int64, group Hash) {
+	m.eachDelayed(e.all, func(offset, sent, due int64, group Hash) {
 		if m.sizes.isLarge(offset) {
 			e.large = append(e.large, offset)
 		}

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// FirstUpgradedMove is the move sequence number from which snapshots record the offsets of moved messages. The caller uses
-// such numbers only once every gateway can read those snapshots.
+// FirstUpgradedMove is the move sequence number from which snapshots record the offsets of moved messages. Only
+// releases up to 0.3 used lower numbers.
 const FirstUpgradedMove = 1 << 59
 
 // maxDepartedRuns bounds the remembered offset ranges of moved messages. The lowest ranges are dropped first.

@@ -24,3 +24,25 @@ func (m *Machine) Journaled() map[int64]bool {
 	}
 	return offsets
 }
+
+// Finished reports whether the partition has split and has no pending messages left.
+func (m *Machine) Finished() bool {
+	return m.ended && m.window.live == 0 && len(m.ahead.states) == 0
+}
+
+// Inheritance returns the deduplication state of the ancestors and of the partition itself.
+func (m *Machine) Inheritance(partition int64) []Ancestor {
+	list := m.Ancestors()
+	for i := range list {
+		list[i].Duplicates = m.ancestors.list[i].dups.list()
+	}
+	return append(list, Ancestor{Partition: partition, Purged: m.purged, Duplicates: m.dups.list()})
+}
+
+func (d *duplicates) list() []Duplicates {
+	var list []Duplicates
+	for _, r := range d.runs[d.head:] {
+		list = append(list, Duplicates{From: r.from, To: r.to, At: r.at})
+	}
+	return list
+}

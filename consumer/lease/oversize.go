@@ -22,12 +22,6 @@ func hiddenStatus(deadline int64) status {
 	return held
 }
 
-// Dispensable reports whether the caller may leave the op out of the journal if the format level does not permit it. That is
-// true of the hold and the release of an oversized message, because both follow from the message's size and the Config.
-func (op Op) Dispensable() bool {
-	return op.Kind == OpHide && (op.Deadline == never || op.Deadline == 0)
-}
-
 func (m *Machine) tooLarge(known large) bool {
 	return m.cfg.MaxBytes > 0 && known.bytes > m.cfg.MaxBytes
 }

@@ -10,7 +10,6 @@ import (
 	"pgregory.net/rapid"
 
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testsize"
 )
 
@@ -448,7 +447,7 @@ func (d *driver) configure(t *rapid.T) {
 }
 
 func (d *driver) snapshot(t *rapid.T) {
-	d.snap = d.m.SnapshotAt(nil, rapid.SampledFrom([]format.Level{format.Ranges, format.Generations}).Draw(t, "level"))
+	d.snap = d.m.Snapshot(nil)
 	d.journal = nil
 }
 

@@ -13,21 +13,15 @@ import "math/bits"
 // Messages count as scattered if at most one in scatteredShare offsets around them is still pending.
 const scatteredShare = 4
 
-// recording selects the messages whose metadata a snapshot stores.
-type recording struct {
-	latest bool // the latest snapshot version may be used, which stores the sizes of large messages
-	all    bool // also store the metadata of the messages that are about to be delivered
-}
-
 // eachRecorded calls visit, in offset order, for each loaded message whose metadata the snapshot stores. due is set only for
-// delayed messages of a standard queue.
-func (m *Machine) eachRecorded(what recording, visit func(offset, sent, due int64, group Hash)) {
+// delayed messages of a standard queue. all adds the messages that are about to be delivered.
+func (m *Machine) eachRecorded(all bool, visit func(offset, sent, due int64, group Hash)) {
 	if m.needsIDs() {
 		return
 	}
 	for id := m.window.order.first(); id != 0; id = m.window.chunks[id].next {
 		c := m.window.chunks[id]
-		whole := what.all || m.scattered(c)
+		whole := all || m.scattered(c)
 		c.each(id, c.live, func(offset int64, ref uint32) {
 			r := c.at(ref & chunkMask)
 			var due int64
@@ -39,9 +33,7 @@ func (m *Machine) eachRecorded(what recording, visit func(offset, sent, due int6
 			case r.node != 0 && m.nodes.nodes[r.node].flags&(nodeMoved|nodeWasMoved) != 0:
 				return // A message from another queue has a separate write time, which snapshots do not store.
 			}
-			if what.latest || !m.sizes.isLarge(offset) {
-				visit(offset, r.sent(), due, m.groupHash(r))
-			}
+			visit(offset, r.sent(), due, m.groupHash(r))
 		})
 	}
 }

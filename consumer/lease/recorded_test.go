@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/format"
 )
 
 // A restart reads only dense runs of messages that were never received, and ends with the same state as before.
@@ -81,49 +80,21 @@ func TestRestartResumesBehindSetAsideMessages(t *testing.T) {
 		for range 8 {
 			m.Step(now, lease.Input{Kind: lease.Receive, Max: 10, Visibility: 1000})
 		}
-		for level, want := range map[format.Level]struct{ cursor, bytes int64 }{
-			format.Ranges:      {count / 2, 22 * count},
-			format.Generations: {count, 6 * count},
-		} {
-			snapshot := m.SnapshotAt(nil, level)
-			if lease.SnapshotLevel(snapshot) > level || int64(len(snapshot)) > want.bytes {
-				t.Errorf("fifo %v, level %d: %d bytes of level %d", fifo, level, len(snapshot), lease.SnapshotLevel(snapshot))
-			}
-			again := lease.New(cfg)
-			if err := again.Restore(snapshot); err != nil {
-				t.Fatal(err)
-			}
-			again.Recovered(now)
-			again.StartLoading()
-			if again.Cursor() != want.cursor {
-				t.Errorf("fifo %v, level %d: reading resumes at offset %d, want %d", fifo, level, again.Cursor(), want.cursor)
-			}
-			if !bytes.Equal(again.Digest(), m.Digest()) && want.cursor == count {
-				t.Errorf("fifo %v: the state differs after a restart", fifo)
-			}
+		snapshot := m.Snapshot(nil)
+		if len(snapshot) > 6*count {
+			t.Errorf("fifo %v: the snapshot has %d bytes", fifo, len(snapshot))
 		}
-	}
-}
-
-func TestOutlook(t *testing.T) {
-	m := lease.New(lease.Config{FIFO: true})
-	for o, group := range []int{1, 1, 2} {
-		m.Step(0, lease.Input{Kind: lease.Load, Message: lease.Message{Offset: int64(o), Delay: -1, Group: number(group)}})
-	}
-	m.Step(0, lease.Input{Kind: lease.Receive, Max: 1, Visibility: 30_000})
-	for _, c := range []struct {
-		now  int64
-		want [4]lease.Outlook
-	}{
-		{0, [4]lease.Outlook{lease.Soon, lease.Soon, lease.Soon, lease.Unlikely}},
-		{500, [4]lease.Outlook{lease.Unlikely, lease.Soon, lease.Soon, lease.Unlikely}},
-		{1000, [4]lease.Outlook{lease.Unlikely, lease.Later, lease.Soon, lease.Unlikely}},
-		{25_000, [4]lease.Outlook{lease.Soon, lease.Later, lease.Soon, lease.Unlikely}},
-		{30_000, [4]lease.Outlook{lease.Soon, lease.Soon, lease.Soon, lease.Unlikely}},
-	} {
-		m.Step(c.now, lease.Input{Kind: lease.Tick})
-		if got := [4]lease.Outlook{m.Outlook(0), m.Outlook(1), m.Outlook(2), m.Outlook(3)}; got != c.want {
-			t.Errorf("at %d ms: %v, want %v", c.now, got, c.want)
+		again := lease.New(cfg)
+		if err := again.Restore(snapshot); err != nil {
+			t.Fatal(err)
+		}
+		again.Recovered(now)
+		again.StartLoading()
+		if again.Cursor() != count {
+			t.Errorf("fifo %v: reading resumes at offset %d, want %d", fifo, again.Cursor(), count)
+		}
+		if !bytes.Equal(again.Digest(), m.Digest()) {
+			t.Errorf("fifo %v: the state differs after a restart", fifo)
 		}
 	}
 }

@@ -62,7 +62,7 @@ func TestRestoreRejectsCorruptSnapshots(t *testing.T) {
 	before := busy(t, true)
 	before.IDsUnknown()
 	old := before.Snapshot(nil)
-	old = old[:len(old)-4-1] // without the checksum and the backlog
+	old = old[:len(old)-4-5-1] // without the checksum, the empty sections of versions 8 to 11, and the backlog
 	old[0] = 6
 	if err := lease.New(lease.Config{FIFO: true}).Restore(seal(old)); err != nil {
 		t.Errorf("version 6, which has no ids of a backlog: %v", err)
@@ -110,7 +110,7 @@ func TestSnapshotSize(t *testing.T) {
 		m.Step(1_700_000_000_000, lease.Input{Kind: lease.Load, Message: lease.Message{Offset: o, WriteTime: 1_700_000_000_000}})
 	}
 	m.Step(1_700_000_000_000, lease.Input{Kind: lease.Receive, Max: 50_000, Visibility: 30_000})
-	if n := len(m.Snapshot(nil)); n > 40+16 {
+	if n := len(m.Snapshot(nil)); n > 40+16+5 { // Five bytes are the empty sections at the end.
 		t.Errorf("%d bytes for one run of leases and one run of their sent times", n)
 	}
 }

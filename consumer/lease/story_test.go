@@ -9,7 +9,6 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/format"
 )
 
 // TestStories runs the scripts of testdata. Each command prints the effects and
@@ -105,9 +104,6 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 		return s.out.String() + "\n"
 	case "snapshot":
 		s.snap, s.tail = s.m.Snapshot(nil), len(s.ops)
-		if d.HasArg("latest") {
-			s.snap = s.m.SnapshotAt(nil, format.Latest)
-		}
 		return ""
 	case "restart":
 		return s.restart(t, int(s.int(t, d, "load", int64(len(s.log)))))

@@ -46,13 +46,9 @@ func TestOnlyChangesRejectEmptyParameters(t *testing.T) {
 	if q, p := changeQuery(httptest.NewRequest(http.MethodPost, "/?contains=%20", nil), time.Now()); p.err != nil || q.Contains != " " {
 		t.Errorf("the selection of a space is %+v, %v", q, p.err)
 	}
-	released := httptest.NewRequest(http.MethodPost, "/?all=true&limit=1000&to=", nil)
-	if _, p := changeQuery(released, time.Now(), others...); p.err == nil {
-		t.Error("any client may send an empty target")
-	}
-	released.Header.Set("User-Agent", "Go-http-client/1.1")
-	if _, p := changeQuery(released, time.Now(), others...); p.err != nil {
-		t.Errorf("the released command is rejected: %v", p.err)
+	emptyTarget := httptest.NewRequest(http.MethodPost, "/?all=true&limit=1000&to=", nil)
+	if _, p := changeQuery(emptyTarget, time.Now(), others...); p.err == nil {
+		t.Error("an empty target is accepted")
 	}
 }
 

@@ -51,8 +51,7 @@ type ReplayPreview struct {
 	// Total counts the messages of this page and all earlier ones. `plan`, `min_rate` and `warnings`
 	// cover those pages too.
 	Total int64 `json:"total"`
-	// Plan is a token that restricts a replay to the messages that were counted. It is empty until every gateway supports
-	// that. See docs/upgrading.md.
+	// Plan is a token that restricts a replay to the messages that were counted.
 	Plan string `json:"plan"`
 	// MinRate is the lowest rate, in messages per second, at which the replay sends its messages before
 	// retention removes them.

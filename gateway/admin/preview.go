@@ -32,10 +32,7 @@ const (
 	tokenOverhead   = 16 // bytes of a string header
 )
 
-var (
-	errPreviewTooLarge = errors.New("the selection is too large to be confirmed at once; narrow it, or set a limit")
-	errNoPositions     = errors.New("the gateway is too old to restrict a change to the messages that were shown; upgrade it")
-)
+var errPreviewTooLarge = errors.New("the selection is too large to be confirmed at once; narrow it, or set a limit")
 
 // Preview summarizes the selected messages across all pages, so that the user can confirm a change.
 type Preview struct {
@@ -81,9 +78,6 @@ func (p *Preview) Add(page *MessageList) error {
 	}
 	if len(page.Messages) == 0 {
 		return nil
-	}
-	if page.Positions == "" {
-		return errNoPositions
 	}
 	p.bytes += len(page.Positions) + tokenOverhead
 	if p.bytes > maxPreviewBytes {

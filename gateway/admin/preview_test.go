@@ -28,12 +28,9 @@ func TestPreviewSaysWhatCannotBeReplayed(t *testing.T) {
 	}
 }
 
-func TestPreviewIsBoundedAndNeedsPositions(t *testing.T) {
+func TestPreviewIsBounded(t *testing.T) {
 	var p Preview
 	page := &MessageList{Messages: []Message{{}}}
-	if err := p.Add(page); !errors.Is(err, errNoPositions) {
-		t.Errorf("without positions: %v", err)
-	}
 	page.Positions = strings.Repeat("p", 1<<20)
 	for range maxPreviewBytes>>20 - 1 {
 		testcheck.Must(t, p.Add(page))

@@ -35,7 +35,7 @@ func topGroups(query MessageQuery, fetch groupSource) (top *BlockedGroupList, no
 	ranked := query
 	ranked.Ranked = true
 	top, err = fetch(ranked)
-	if err != nil { // Sorting was too slow, or an older gateway cannot sort. Any other error recurs in the unsorted request.
+	if err != nil { // Sorting was too slow. Any other error recurs in the unsorted request.
 		note = fmt.Sprintf(unrankedNote, err)
 		top, err = fetch(query)
 		return top, note, err

@@ -21,7 +21,7 @@ const (
 // checkAccessPolicy performs the checks of a Policy that apply even if policies are not enforced.
 func checkAccessPolicy(text string) error {
 	err := checkSyntaxAndLimits(text)
-	if err != nil && isLegacyPolicy(text) {
+	if err != nil && hasPolicyStructure(text) {
 		return nil
 	}
 	return err

@@ -196,7 +196,7 @@ func TestRedriveAdmits(t *testing.T) {
 		{`{"redrivePermission":"byQueue","sourceQueueArns":["other"]}`, false},
 	}
 	for _, tt := range tests {
-		if got := RedriveAdmits(tt.policy, "arn"); got != tt.want {
+		if got := RedriveAdmitsAny(tt.policy, func(arn string) bool { return arn == "arn" }); got != tt.want {
 			t.Errorf("RedriveAdmits(%s) = %t", tt.policy, got)
 		}
 	}

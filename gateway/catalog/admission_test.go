@@ -362,9 +362,9 @@ func TestConflictIsFoundAtALaterStart(t *testing.T) {
 		s.create(forced.Catalog, "orders")
 		forced.stop()
 
-		err := catalog.CheckSettings(s.ctx(), catalog.Options{Topics: s.topics, Scheme: s.scheme, Consumer: "a", StateRoot: "other", RecordSettings: true})
+		err := catalog.Inspect(s.ctx(), catalog.Options{Topics: s.topics, Scheme: s.scheme, Consumer: "a", StateRoot: "other", RecordSettings: true}, func(*catalog.Catalog) {})
 		if _, ok := errors.AsType[*catalog.SettingsError](err); !ok {
-			t.Errorf("CheckSettings: %v, want the conflict", err)
+			t.Errorf("Inspect: %v, want the conflict", err)
 		}
 
 		mend := s.control.Intercept(func(p topicd.Passing) topicd.Fault {

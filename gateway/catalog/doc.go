@@ -62,8 +62,7 @@
 //   - the write probe, and the measurement of the server's clock (clock.go);
 //   - the cache of other applications' consumers (package internal/consumers);
 //   - the goroutine that lowers the split thresholds of FIFO topics (split_threshold.go);
-//   - the goroutine that records each new format level (a version of the stored formats) once all gateways
-//     support it (upgrade.go).
+//   - the goroutine that records the format level, which is the version of the stored formats (level.go).
 //
 // Catalog.mu guards the state, and the appender and the retention watch have their own mutexes. None is held during
 // I/O. The per-name lock is held during I/O, and only avoids duplicate work. Package internal/scheme has a separate

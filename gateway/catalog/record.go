@@ -13,7 +13,7 @@ import (
 // describes them.
 const formatVersion = 1
 
-// op is the kind of a record. record.level states the format level of each.
+// op is the kind of a record.
 type op string
 
 const (

@@ -46,9 +46,6 @@ func withAndWithoutAvailability(t *testing.T, test func(*testing.T, *server)) {
 	onProfiles(t, test, topicd.ProfileNewest, topicd.Profile251)
 }
 
-// notUpgraded gives every new subscription a consumer of its own.
-func notUpgraded(o *catalog.Options) { o.Upgraded = func() bool { return false } }
-
 // createWith creates a queue, an SNS topic or a subscription.
 func (s *server) createWith(c *catalog.Catalog, name string, a attributes) (q catalog.Queue) {
 	s.t.Helper()
@@ -108,10 +105,10 @@ func (s *server) once(method, path string, fault topicd.Fault) {
 
 func TestTopicRetentionSparesUnreadMessages(t *testing.T) {
 	onProfiles(t, func(_ *testing.T, s *server) {
-		c, _ := s.gateway(notUpgraded)
+		c, _ := s.gateway(nil)
 		q := s.createWith(c, "q", nil)
 		topic := s.createWith(c, snsentry.Topic("t"), nil)
-		sub := s.createWith(c, snsentry.Subscription("t", "q"), nil)
+		sub := s.subscribeWithOwnConsumer(c, snsentry.Subscription("t", "q"), nil)
 		for name, reader := range map[string]catalog.Queue{q.Name: q, topic.Name: sub} {
 			before := ydb.KeptFor(s.describe(reader.Topic), reader.Consumer)
 			s.set(c, name, all, "5")
@@ -325,4 +322,12 @@ func TestLongerRetentionSucceedsOnlyIfTheTopicProvidesIt(t *testing.T) {
 			t.Errorf("a change that the topic has not taken returned %v, and left %v", err, now.Attributes)
 		}
 	}, topicd.Profile251)
+}
+
+// subscribeWithOwnConsumer stores a subscription as release 0.3 did.
+func (s *server) subscribeWithOwnConsumer(c *catalog.Catalog, name string, a attributes) catalog.Queue {
+	s.t.Helper()
+	q, err := c.SubscribeAsEarlierRelease(s.ctx(), catalog.CreateRequest{Name: name, Attributes: a}, snsentry.OwnConsumer)
+	testcheck.Must(s.t, err)
+	return q
 }

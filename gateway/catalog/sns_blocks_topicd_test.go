@@ -1,25 +1,20 @@
 package catalog_test
 
 import (
-	"sync/atomic"
 	"testing"
 
 	"sqsgate/gateway/catalog"
-	"sqsgate/internal/format"
 	snsentry "sqsgate/internal/sns/entry"
+	"sqsgate/internal/testcheck"
 )
 
-// An earlier release may have delivered a part of a subscription's backlog, so a raised level must not change its lanes.
+// An earlier release may have delivered a part of a subscription's backlog, so its lanes must not change.
 func TestOnlyNewSubscriptionsUseBlocks(t *testing.T) {
 	withAndWithoutAvailability(t, func(t *testing.T, s *server) {
-		var level atomic.Uint32
-		level.Store(uint32(format.Cursors))
-		c, _ := s.gateway(func(o *catalog.Options) {
-			o.Level = func() format.Level { return format.Level(level.Load()) }
-		})
+		c, _ := s.gateway(nil)
 		s.createWith(c, snsentry.Topic("t"), nil)
-		before := s.createWith(c, snsentry.Subscription("t", "before"), nil)
-		level.Store(uint32(format.Ranges))
+		before, err := c.SubscribeAsEarlierRelease(s.ctx(), catalog.CreateRequest{Name: snsentry.Subscription("t", "before")}, snsentry.Cursor)
+		testcheck.Must(t, err)
 		after := s.createWith(c, snsentry.Subscription("t", "after"), nil)
 		s.createWith(c, before.Name, nil) // Subscribe is idempotent.
 

@@ -18,11 +18,6 @@ import (
 	"sqsgate/topicd"
 )
 
-// switchable returns options of a catalog that is upgraded once the flag is set.
-func switchable(upgraded *atomic.Bool) func(*catalog.Options) {
-	return func(o *catalog.Options) { o.Upgraded, o.RefreshInterval = upgraded.Load, 30*time.Second }
-}
-
 func (s *server) wantStage(c *catalog.Catalog, q catalog.Queue, want snsentry.Stage) snsentry.Delivery {
 	s.t.Helper()
 	testcheck.Must(s.t, c.SNS().CatchUp(s.ctx()))
@@ -129,10 +124,10 @@ func TestCursorLeavesAForeignRetentionPeriodAlone(t *testing.T) {
 
 func TestConversionRecords(t *testing.T) {
 	withAndWithoutAvailability(t, func(t *testing.T, s *server) {
-		var upgraded, journalStays atomic.Bool
+		var journalStays atomic.Bool
 		var removed atomic.Int64
 		c, _ := s.gateway(func(o *catalog.Options) {
-			switchable(&upgraded)(o)
+			o.RefreshInterval = 30 * time.Second
 			o.RemoveState = func(context.Context, catalog.Queue) error {
 				if journalStays.Load() {
 					return errors.New("injected")
@@ -143,12 +138,8 @@ func TestConversionRecords(t *testing.T) {
 		})
 		topic := s.createWith(c, snsentry.Topic("t"), nil)
 		s.publish(topic.Topic)
-		sub := s.createWith(c, snsentry.Subscription("t", "q"), nil)
+		sub := s.subscribeWithOwnConsumer(c, snsentry.Subscription("t", "q"), nil)
 		s.wantConsumers(topic.Topic, 2)
-		if err := c.SNS().Freeze(s.ctx(), sub); !errors.Is(err, catalog.ErrUnavailable) {
-			t.Fatalf("Freeze before the upgrade: %v", err)
-		}
-		upgraded.Store(true)
 		other := sub
 		other.Incarnation += 2
 		if err := c.SNS().Freeze(s.ctx(), other); !errors.Is(err, catalog.ErrNotFound) {

@@ -120,14 +120,14 @@ func (s *server) markers() (n int) {
 
 func TestStaleGatewayDeletesOnlyItsIncarnation(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *server) {
-		a, _ := s.gateway(notUpgraded)
+		a, _ := s.gateway(nil)
 		name := snsentry.Subscription("t", "q")
 		s.createWith(a, snsentry.Topic("t"), nil)
-		old := s.createWith(a, name, nil)
+		old := s.subscribeWithOwnConsumer(a, name, nil)
 		b, link := s.linkedGateway()
 		link.lag(time.Second)
 		testcheck.Must(s.t, a.SNS().DeleteIncarnation(s.ctx(), old))
-		again := s.createWith(a, name, nil)
+		again := s.subscribeWithOwnConsumer(a, name, nil)
 		if err := b.SNS().DeleteIncarnation(s.ctx(), old); !errors.Is(err, catalog.ErrNotFound) {
 			t.Errorf("deleting the old subscription: %v", err)
 		}

@@ -104,18 +104,3 @@ func TestRestoreOrRelease(t *testing.T) {
 		t.Errorf("restoring a released queue: verdict %d", o.verdict)
 	}
 }
-
-func TestSnapshotOfAnEarlierVersionIsReplaced(t *testing.T) {
-	s := folded(t, record{Op: opSettings, Deployment: &Deployment{Consumer: "c"}})
-	c := &Catalog{state: s, logger: Options{}.withDefaults().Logger, metrics: newMetrics(nil), producer: "own", level: newRecordedLevel()}
-	c.policy.after = 1000
-	current := s.snapshot(1)
-	c.applyRecord(&logged{offset: 1, record: current})
-	if c.policy.due() {
-		t.Error("a snapshot is due after a current one")
-	}
-	c.applyRecord(&logged{offset: 2, record: record{Op: opSnapshot, Upto: 2}})
-	if !c.policy.due() {
-		t.Error("no snapshot is due after one without settings")
-	}
-}

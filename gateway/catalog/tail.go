@@ -164,7 +164,7 @@ func (c *Catalog) base(snapshot *record, rest []logged) {
 	c.mu.Lock()
 	changes := c.state.restore(snapshot)
 	c.noteRetention(changes)
-	c.noteUpgrade()
+	c.noteLevel()
 	clear(c.dropsRead)
 	for name := range c.state.deleting {
 		c.dropsRead[name] = time.Now()
@@ -222,19 +222,11 @@ func (c *Catalog) applyRecord(l *logged) {
 	c.position = l.offset + 1
 	c.noteDrop(cmp.Or(o.entry.Name, l.record.Name))
 	c.noteRetention(changes)
-	c.noteUpgrade()
+	c.noteLevel()
 	c.policy.note(&l.record, l.size)
-	// An earlier version's snapshot lacks the fields that the version does not know. Replace the snapshot before a
-	// gateway starts from it.
-	beginsSnapshot := l.record.Op == opSnapshot && l.record.Part == 0
-	outdated := beginsSnapshot && l.record.Deployment == nil && c.state.deployment != nil
-	c.policy.stale = c.policy.stale || outdated
 	due := c.policy.due()
 	c.mu.Unlock()
 
-	if outdated {
-		c.logger.Error("a gateway of an earlier version writes to the catalog; stop it", slog.Int64("offset", l.offset))
-	}
 	if l.record.Op == opSettings {
 		c.admission.notify()
 	}

@@ -41,21 +41,17 @@ type Operation struct {
 	NoWait  bool      `msg:"nw,omitempty"`
 
 	// Below restricts a move or a count to the messages below the end offsets in Offsets, and Whole says
-	// that Offsets has all partitions of the shard. Gateways of protocol 7 and earlier ignore both: they
-	// move and count all messages.
+	// that Offsets has all partitions of the shard.
 	Below bool `msg:"be,omitempty"`
 	Whole bool `msg:"wh,omitempty"`
 
 	// Backlog applies to a request that waits until a shard has messages. The wait then also ends once the shard has
-	// loaded its known backlog. Older gateways never get this field, because it is sent only in reply to
-	// Outcome.Pending.
+	// loaded its known backlog.
 	//
-	// If Wait is 0, Backlog instead reports that the client of a short poll has disconnected. Release 0.7 responds to
-	// that at once and changes nothing.
+	// If Wait is 0, Backlog instead reports that the client of a short poll has disconnected.
 	Backlog bool `msg:"bl,omitempty"`
 
-	// WholeSend, Part and Resent are the partition.WriteOptions of a send. Gateways that run version 0.10 and earlier
-	// ignore them: they rate-limit each message separately, and count every rejection.
+	// WholeSend, Part and Resent are the partition.WriteOptions of a send.
 	WholeSend bool `msg:"ws,omitempty"`
 	Part      bool `msg:"pa,omitempty"`
 	Resent    bool `msg:"rs,omitempty"`
@@ -100,8 +96,7 @@ type Peek struct {
 	Share     int       `msg:"h,omitempty"`
 
 	// Ranked asks for the messages that block FIFO groups, highest receive count first; see consumer.Consumer.Rank.
-	// CountOnly limits the result to positions and receive counts. An older gateway ignores both, and returns a page in
-	// offset order that is not marked as sorted.
+	// CountOnly limits the result to positions and receive counts.
 	Ranked    bool `msg:"r,omitempty"`
 	CountOnly bool `msg:"c,omitempty"`
 }
@@ -188,8 +183,7 @@ type Received struct {
 	FirstReceived int64        `msg:"f"` // ms
 	ReceiveCount  int          `msg:"c"`
 	Record        codec.Record `msg:"r"`
-	// UniqueSequence selects the SequenceNumber format that is unique across partitions. It is set
-	// from format level 8 on.
+	// UniqueSequence is always set. Without it, release 0.18 would report the SequenceNumber in the format of release 0.7.
 	UniqueSequence bool `msg:"u,omitempty"`
 }
 

@@ -36,7 +36,7 @@ func FuzzVerify(f *testing.F) {
 		if date != "" {
 			r.Header["X-Amz-Date"] = []string{date}
 		}
-		_, err := v.Verify(r, []byte("other body"), testTime)
+		_, err := v.verify(r, []byte("other body"), testTime)
 		var bad *Error
 		if !errors.As(err, &bad) || bad.Reason == 0 || bad.Message == "" {
 			t.Fatalf("got %v, want an *Error", err)

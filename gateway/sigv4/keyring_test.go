@@ -13,7 +13,7 @@ func identity(t *testing.T, k Key) Identity {
 	if err != nil {
 		t.Fatal(err)
 	}
-	who, err := v.Verify(signed(t, "GET", "http://sqs.example.com/", nil, nil, testTime), nil, testTime)
+	who, err := v.verify(signed(t, "GET", "http://sqs.example.com/", nil, nil, testTime), nil, testTime)
 	if err != nil {
 		t.Fatal(err)
 	}

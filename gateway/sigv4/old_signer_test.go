@@ -31,7 +31,7 @@ func TestSignedByOldSDK(t *testing.T) {
 		if _, err := signer.Sign(r, bytes.NewReader(body), "sqs", "us-east-1", testTime); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := v.Verify(arrived(t, r), body, testTime); err != nil {
+		if _, err := v.verify(arrived(t, r), body, testTime); err != nil {
 			t.Errorf("%s: %v%s", path, err, detail(err))
 		}
 		r = unsigned(http.MethodGet, "http://sqs.example.com"+path+"?Action=SendMessage&MessageBody=a+b%2Bc&MessageAttribute.1.Name=n", nil)
@@ -41,7 +41,7 @@ func TestSignedByOldSDK(t *testing.T) {
 		if !strings.Contains(r.URL.RawQuery, "X-Amz-Security-Token") {
 			t.Fatal("the token is not in the link")
 		}
-		if _, err := v.Verify(arrived(t, r), nil, testTime.Add(time.Hour)); err != nil {
+		if _, err := v.verify(arrived(t, r), nil, testTime.Add(time.Hour)); err != nil {
 			t.Errorf("%s, presigned: %v%s", path, err, detail(err))
 		}
 	}

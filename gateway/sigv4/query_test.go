@@ -52,7 +52,7 @@ func TestKeysTakeTurns(t *testing.T) {
 	tomorrow := today.AddDate(0, 0, 1)
 	for _, day := range []time.Time{today, today, tomorrow, tomorrow, today, tomorrow} {
 		r := signed(t, "GET", "http://sqs.example.com/", nil, nil, day)
-		if _, err := v.Verify(r, nil, day); err != nil {
+		if _, err := v.verify(r, nil, day); err != nil {
 			t.Fatal(err)
 		}
 		r.Host = "elsewhere"

@@ -104,7 +104,7 @@ func TestRejections(t *testing.T) {
 				r = signed(t, "GET", plainTarget, nil, nil, testTime)
 			}
 			test.change(r)
-			who, err := testVerifier(t).Verify(r, nil, testTime.Add(test.later))
+			who, err := testVerifier(t).verify(r, nil, testTime.Add(test.later))
 			var bad *Error
 			if !errors.As(err, &bad) {
 				t.Fatalf("got %v, want an *Error", err)
@@ -127,7 +127,7 @@ func TestAccepted(t *testing.T) {
 	v := testVerifier(t)
 	accept := func(t *testing.T, r *http.Request, body string, later time.Duration) {
 		t.Helper()
-		if _, err := v.Verify(r, []byte(body), testTime.Add(later)); err != nil {
+		if _, err := v.verify(r, []byte(body), testTime.Add(later)); err != nil {
 			t.Errorf("%v%s", err, detail(err))
 		}
 	}
@@ -198,11 +198,11 @@ func TestAccepted(t *testing.T) {
 // The allowance for the client's clock does not prolong a link.
 func TestShortLinkExpiresOnTime(t *testing.T) {
 	r := presigned(t, "GET", plainTarget+"&X-Amz-Expires=60", nil, nil, testTime)
-	if _, err := testVerifier(t).Verify(r, nil, testTime.Add(time.Minute)); err != nil {
+	if _, err := testVerifier(t).verify(r, nil, testTime.Add(time.Minute)); err != nil {
 		t.Errorf("after 60 s: %v", err)
 	}
 
-	_, err := testVerifier(t).Verify(r, nil, testTime.Add(61*time.Second))
+	_, err := testVerifier(t).verify(r, nil, testTime.Add(61*time.Second))
 	if bad, ok := errors.AsType[*Error](err); !ok || bad.Reason != Expired {
 		t.Errorf("after 61 s: got %v, want an expired signature", err)
 	}

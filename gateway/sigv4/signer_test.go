@@ -142,7 +142,7 @@ func TestSignedBySDK(t *testing.T) {
 			d.header.Set("X-Amz-Security-Token", "token/of+a=session")
 		}
 		r := signed(t, d.method, d.target, d.header, d.body, d.at)
-		if who, err := v.Verify(r, d.body, testTime); err != nil || who.Principal != "alice" {
+		if who, err := v.verify(r, d.body, testTime); err != nil || who.Principal != "alice" {
 			t.Fatalf("%v%s", err, detail(err))
 		}
 		tamper(t, v, r, d.body)
@@ -165,7 +165,7 @@ func TestPresignedBySDK(t *testing.T) {
 			wantReason(t, v, r, d.body, testTime, Incomplete)
 			return
 		}
-		if who, err := v.Verify(r, d.body, testTime); err != nil || who.Principal != "alice" {
+		if who, err := v.verify(r, d.body, testTime); err != nil || who.Principal != "alice" {
 			t.Fatalf("%v%s", err, detail(err))
 		}
 		tamper(t, v, r, d.body)
@@ -181,7 +181,7 @@ func wantReason(t interface {
 }, v *Verifier, r *http.Request, body []byte, now time.Time, want Reason,
 ) {
 	t.Helper()
-	_, err := v.Verify(r, body, now)
+	_, err := v.verify(r, body, now)
 	var bad *Error
 	if !errors.As(err, &bad) || bad.Reason != want {
 		t.Fatalf("got %v, want reason %d", err, want)
@@ -191,7 +191,7 @@ func wantReason(t interface {
 // tamper changes one part of the request at a time.
 func tamper(t *rapid.T, v *Verifier, r *http.Request, body []byte) {
 	rejected := func(what string, r *http.Request, body []byte) {
-		if _, err := v.Verify(r, body, testTime); err == nil {
+		if _, err := v.verify(r, body, testTime); err == nil {
 			t.Fatalf("accepted with another %s", what)
 		}
 	}
@@ -264,7 +264,7 @@ func TestRegion(t *testing.T) {
 	r := signed(t, "GET", "http://sqs.example.com/", nil, nil, testTime)
 	v := testVerifier(t)
 	v.opts.Region = "eu-north-1"
-	if _, err := v.Verify(r, nil, testTime); err != nil {
+	if _, err := v.verify(r, nil, testTime); err != nil {
 		t.Error(err)
 	}
 	v.opts.Region = "us-east-1"
@@ -280,7 +280,7 @@ func TestDerivedKeysAreBounded(t *testing.T) {
 	for range 2 {
 		for day := range 5 {
 			at := testTime.AddDate(0, 0, day)
-			if _, err := v.Verify(signed(t, "GET", "http://sqs.example.com/", nil, nil, at), nil, at); err != nil {
+			if _, err := v.verify(signed(t, "GET", "http://sqs.example.com/", nil, nil, at), nil, at); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -311,7 +311,7 @@ func BenchmarkVerify(b *testing.B) {
 		return func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				if _, err := v.Verify(r, body, testTime); err != nil {
+				if _, err := v.verify(r, body, testTime); err != nil {
 					b.Fatal(err)
 				}
 			}

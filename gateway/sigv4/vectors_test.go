@@ -148,7 +148,7 @@ func TestVectors(t *testing.T) {
 	for _, c := range vectors {
 		t.Run(c.name, func(t *testing.T) {
 			v := suiteVerifier(t, "service")
-			who, err := v.Verify(c.request(t), []byte(c.body), suiteTime)
+			who, err := v.verify(c.request(t), []byte(c.body), suiteTime)
 			if err != nil || who.Principal != suiteID {
 				t.Errorf("signed by %q: %v%s", who.Principal, err, detail(err))
 			}
@@ -157,7 +157,7 @@ func TestVectors(t *testing.T) {
 			}
 			r := c.request(t)
 			r.Header.Set("Authorization", strings.Replace(r.Header.Get("Authorization"), "Signature="+c.signature, "Signature="+strings.Repeat("0", 64), 1))
-			_, err = v.Verify(r, []byte(c.body), suiteTime)
+			_, err = v.verify(r, []byte(c.body), suiteTime)
 			var bad *Error
 			if !errors.As(err, &bad) || bad.Reason != Mismatch {
 				t.Fatalf("with a wrong signature: %v", err)
@@ -196,7 +196,7 @@ func TestPresignedVector(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := suiteVerifier(t, "iam").Verify(r, nil, suiteTime); err != nil {
+	if _, err := suiteVerifier(t, "iam").verify(r, nil, suiteTime); err != nil {
 		t.Errorf("%v%s", err, detail(err))
 	}
 }

@@ -209,28 +209,3 @@ func TestMarkClearsTheEntriesBelowIt(t *testing.T) {
 		wantDuplicate(t, w, numberedID(1), 8)
 	})
 }
-
-func TestSuspendAffectsOnlyAWindowThatSendsHaveUsed(t *testing.T) {
-	inWindow(t, 0, func(t *testing.T, w *Window) {
-		key := numberedID(1)
-		w.Add(entryAt(key, 7, 0))
-		w.Suspend()
-		wantDuplicate(t, w, key, 7)
-		w.Suspend()
-		wantNew(t, w, key)
-		testcheck.Elapse(2 * Interval)
-		w.Complete(key, Position{Offset: 8})
-		wantDuplicate(t, w, key, 8)
-	})
-}
-
-func TestResumeEndsASuspend(t *testing.T) {
-	inWindow(t, 0, func(t *testing.T, w *Window) {
-		key := numberedID(1)
-		w.Add(entryAt(key, 7, 0))
-		wantDuplicate(t, w, key, 7)
-		w.Suspend()
-		w.Resume()
-		wantDuplicate(t, w, key, 7)
-	})
-}

@@ -64,7 +64,7 @@ type outcome struct {
 	moved    int
 	peeked   *Page
 	report   *topics.Report
-	writes   *writes.Report // the owner's send statistics for opDepth; nil from earlier releases
+	writes   *writes.Report // the owner's send statistics for opDepth
 	err      error
 
 	// pending means that the request is worth repeating. For opReport, some SNS messages are still undelivered. For an

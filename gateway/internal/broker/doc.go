@@ -8,9 +8,8 @@
 // Broker.dispatch runs the operation in this process or, if another gateway owns the queue, forwards it
 // there and retries it during a failover. Broker.ServePeer is the receiving end.
 //
-// kind.describe is the table of operations. For each one, it has the validation, the retry rule, the
-// method that runs it, and the format level: the protocol version that all gateways must support first.
-// Broker.permit keeps an operation from being forwarded until they do. Package operator has the table
+// kind.describe is the table of operations. For each one, it has the validation, the retry rule and the
+// method that runs it. Package operator has the table
 // of the actions that Broker.Edit applies.
 //
 // An operation runs on the caller's goroutine, with these exceptions:

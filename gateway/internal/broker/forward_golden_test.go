@@ -111,14 +111,11 @@ func goldenExchanges() []exchange {
 	}
 	copies := &Page{Entries: []PageEntry{{Message: withMetadata, MaybeMoved: true, Replayed: true}}}
 	oversized := &Page{Entries: []PageEntry{{Message: operator.Message{TooLarge: true}}}}
-	numbered := received.received[0]
-	numbered.UniqueSequence = true
 	private := sent
 	private.PrivateDeduplication = true
 
 	return []exchange{
-		{"receive", operation{kind: opReceive, receive: receive}, received},
-		{"receive with a unique sequence number", operation{kind: opReceive, receive: receive}, outcome{received: []consumer.Received{numbered}}},
+		{"receive with a unique sequence number", operation{kind: opReceive, receive: receive}, received},
 		{"long poll", operation{kind: opReceive, receive: receive, longPoll: true}, outcome{}},
 		{"delete", operation{kind: opDelete, handles: handles}, oneFailed},
 		{"visibility", operation{kind: opVisibility, changes: []consumer.VisibilityChange{{Handle: "a", Timeout: time.Second}, {Handle: "b"}}}, oneFailed},
@@ -143,7 +140,7 @@ func goldenExchanges() []exchange {
 		{"report of a denial", operation{kind: opReport}, outcome{report: &topics.Report{Statuses: denied}}},
 		{"watch", operation{kind: opWatch, receive: consumer.ReceiveRequest{Wait: time.Second}}, outcome{}},
 		{"watch of a backlog", operation{kind: opWatch, backlog: true, receive: consumer.ReceiveRequest{Wait: time.Second}}, outcome{pending: true}},
-		{"repeat", operation{kind: opRepeat, receive: receive}, received},
+		{"repeat with a unique sequence number", operation{kind: opRepeat, receive: receive}, received},
 		{"stamped purge", operation{kind: opPurge, stamp: stamp, offsets: offsets}, outcome{err: consumer.ErrMoved, term: 5}},
 		{"move without a wait", operation{kind: opMove, target: 5, maxMessages: 6, noWait: true}, outcome{}},
 		{"move below ends", operation{kind: opMove, target: 5, maxMessages: 6, noWait: true, offsets: offsets, belowEnds: true}, outcome{}},

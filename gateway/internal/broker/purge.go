@@ -28,7 +28,7 @@ func (b *Broker) purgeShards(ctx context.Context, first *Queue, described []forw
 	return cmp.Or(errs...)
 }
 
-// purgeShard purges a shard that this gateway owns. Requests from release 0.4 and earlier carry no offsets.
+// purgeShard purges a shard that this gateway owns.
 func (b *Broker) purgeShard(ctx context.Context, q *Queue, described []forward.Offsets) error {
 	return b.Consumer.Queue(q.spec).PurgeTo(ctx, consumerOffsets(q, described))
 }

@@ -55,7 +55,6 @@ func TestUntrackedWritesEndTheReuseOfDescriptions(t *testing.T) {
 				b.recent.note("a", p, 1)
 			}
 		},
-		"an owner of an earlier release": func(b *Broker) { b.noteSent(new(Queue), []Sent{{MessageID: "id"}}) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b := new(Broker)

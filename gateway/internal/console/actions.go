@@ -54,7 +54,7 @@ func (c *Console) sendMessage(r *http.Request, form input) (string, error) {
 
 	name := queueName(r)
 	params["QueueUrl"] = c.opts.Gateway.ARN(name)
-	outcome, err := c.extension.Send(r, c.event(r, "SendMessage", name), params)
+	outcome, err := c.opts.Gateway.Send(r, c.event(r, "SendMessage", name), params)
 	noteSend(form, outcome)
 	if r.PathValue("offset") != "" { // The message of this page may be gone.
 		return queuePath(name) + "/messages", err

@@ -21,7 +21,7 @@ const (
 
 // setAttributes sets only the attributes that the user has edited, so that concurrent changes to the others survive.
 func (c *Console) setAttributes(r *http.Request, form input) (string, error) {
-	q, err := c.extension.DescribeWithoutConsumers(r.Context(), queueName(r))
+	q, err := c.opts.Gateway.DescribeWithoutConsumers(r.Context(), queueName(r))
 	if err != nil {
 		return "", err
 	}

@@ -34,7 +34,7 @@ func copyWarningsLink(queue string, copies operator.Copies) string {
 // without the warnings.
 func (c *Console) warnOfCopies(ctx context.Context, r *http.Request, copies operator.Copies) copyWarnings {
 	copies.To = c.nameIn(r, copies.To)
-	sentences, err := c.extension.CopyWarnings(ctx, queueName(r), copies)
+	sentences, err := c.opts.Gateway.CopyWarnings(ctx, queueName(r), copies)
 	if err != nil && !errors.Is(err, admin.ErrInvalidQuery) { // The action itself reports an invalid destination.
 		sentences = []string{"The other consumers of the destination are not known: " + describe(err)}
 	}

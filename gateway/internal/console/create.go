@@ -54,7 +54,7 @@ func (c *Console) createQueue(r *http.Request, form input) (string, error) {
 	}
 
 	params := map[string]any{"QueueName": q.name, "Attributes": attributes}
-	newTopic, err := c.extension.Create(r, c.event(r, "CreateQueue", q.name), params, q.receiveOnly)
+	newTopic, err := c.opts.Gateway.Create(r, c.event(r, "CreateQueue", q.name), params, q.receiveOnly)
 
 	topic, consumer := api.SplitName(q.name)
 	if errors.Is(err, catalog.ErrNotFound) {

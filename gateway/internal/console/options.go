@@ -50,6 +50,8 @@ type Gateway interface {
 	admin.Editor
 	admin.ReplayPreviewer
 	counter
+	reporter
+	openCounter
 	// SNS returns the SNS topics and subscriptions. The console only reads them.
 	SNS() *topics.Service
 	// DeadLetterQueues returns the names that the redrive policies of queues and subscriptions target.
@@ -66,12 +68,6 @@ type Gateway interface {
 	// CallSNS runs the SNS action record.Action, whose name begins with "sns:". It writes the audit log as Call
 	// does.
 	CallSNS(r *http.Request, record audit.Event, params url.Values) error
-}
-
-// Extension holds additional methods of the gateway.
-type Extension interface {
-	reporter
-	openCounter
 	// DescribeWithoutConsumers is like Describe, but skips the calls that describe the topic's consumers.
 	DescribeWithoutConsumers(ctx context.Context, name string) (*admin.Queue, error)
 	// OtherOwners returns the names of the other gateways that own a queue or some of its shards.

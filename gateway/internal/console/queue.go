@@ -79,7 +79,7 @@ func (c *Console) describeQueue(ctx context.Context, r *http.Request) (*admin.Qu
 	if r.URL.Path == "/ui/queues/"+name {
 		return c.opts.Gateway.Describe(ctx, name)
 	}
-	return c.extension.DescribeWithoutConsumers(ctx, name)
+	return c.opts.Gateway.DescribeWithoutConsumers(ctx, name)
 }
 
 // receiveOnly reports whether no message can be sent or moved to a queue.
@@ -158,7 +158,7 @@ func (c *Console) queueView(_ context.Context, r *http.Request, p *page) error {
 	series, err := json.Marshal(seriesOf(c.sampler.points(key), c.sampler.splits(key), c.limitsOf(&q)))
 	p.Data = queueOverview{
 		queueStats: c.sampler.stats(key), Scaling: c.scalingOf(&q), Series: string(series),
-		Attributes: attributeGroups(p), URL: c.queueURL(r, q.Name), OtherOwners: c.extension.OtherOwners(&q),
+		Attributes: attributeGroups(p), URL: c.queueURL(r, q.Name), OtherOwners: c.opts.Gateway.OtherOwners(&q),
 		Retention: float64(api.QueueInt(p.Queue.Attributes, api.AttrRetention)),
 	}
 	p.Suggestions = c.suggestions(r, func(other *catalog.Queue) bool { return other.Topic != q.Topic && other.FIFO == q.FIFO })

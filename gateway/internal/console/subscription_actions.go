@@ -91,7 +91,7 @@ func (c *Console) editSubscription(r *http.Request, form input) (string, error) 
 	if err := form.err(); err != nil {
 		return "", err
 	}
-	return "", c.extension.SetSubscription(r, c.event(r, "sns:SetSubscriptionAttributes", sub.Topic), arn, set)
+	return "", c.opts.Gateway.SetSubscription(r, c.event(r, "sns:SetSubscriptionAttributes", sub.Topic), arn, set)
 }
 
 func (c *Console) unsubscribe(r *http.Request, form input) (string, error) {

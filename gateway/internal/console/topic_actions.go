@@ -96,7 +96,7 @@ func (c *Console) publish(r *http.Request, form input) (string, error) {
 
 	name := r.PathValue("name")
 	params.Set("TopicArn", c.opts.Gateway.TopicARN(name))
-	outcome, err := c.extension.Publish(r, c.event(r, "sns:Publish", name), params)
+	outcome, err := c.opts.Gateway.Publish(r, c.event(r, "sns:Publish", name), params)
 	noteSend(form, outcome)
 	return "", err
 }

@@ -5,8 +5,6 @@ import (
 	"regexp"
 	"slices"
 	"testing"
-
-	"sqsgate/internal/format"
 )
 
 func TestActionsAreComplete(t *testing.T) {
@@ -27,9 +25,6 @@ func TestActionsAreComplete(t *testing.T) {
 				t.Errorf("two actions are named %s", name)
 			}
 			taken = append(taken, name)
-		}
-		if action.Level < format.Cursors || action.Level > format.Latest {
-			t.Errorf("%s has level %d", action.Name, action.Level)
 		}
 		for _, state := range action.States {
 			if !slices.Contains([]string{StateVisible, StateInFlight, StateDelayed}, state) {

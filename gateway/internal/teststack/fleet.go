@@ -10,11 +10,9 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/internal/clock"
-	"sqsgate/internal/format"
 	"sqsgate/internal/shard"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
-	"sqsgate/members"
 	"sqsgate/partition"
 	"sqsgate/topicd"
 )
@@ -40,8 +38,6 @@ type FleetOptions struct {
 
 	// Tasks makes the gateways run move tasks and replays.
 	Tasks bool
-	// Protocols is the range of format levels that a gateway supports. The default is only the latest.
-	Protocols members.Protocols
 	// NoCooldown lets purges follow each other at once. Otherwise they must be a minute apart.
 	NoCooldown bool
 	// BeforeCall, if set, is called before each call over a gateway's link to the topic server.
@@ -88,14 +84,6 @@ func NewFleet(t testing.TB, opts FleetOptions, names ...string) *Fleet {
 func RunFleet(t *testing.T, test func(t *testing.T, f *Fleet)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) { test(t, NewFleet(t, FleetOptions{}, "a", "b", "c")) })
-}
-
-// NewDistantFleet starts one gateway that is far from its topic server, and supports the format levels up to highest.
-// It returns as soon as the gateway is a member, which is several round trips before a level can be recorded.
-func NewDistantFleet(t *testing.T, highest format.Level) *Fleet {
-	t.Helper()
-	levels := members.Protocols{Min: uint32(format.Oldest), Max: uint32(highest)}
-	return NewFleet(t, FleetOptions{Latency: 150 * time.Millisecond, Protocols: levels}, "a")
 }
 
 // Add starts a gateway, and appends it to [Fleet.All]. The others may not know of it before [Fleet.AwaitMembers].

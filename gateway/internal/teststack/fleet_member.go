@@ -1,7 +1,6 @@
 package teststack
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"net"
@@ -35,9 +34,6 @@ type FleetMember struct {
 	ClosePeerPort func()
 	// Dead keeps the gateway from opening connections over [Fleet.Net].
 	Dead atomic.Bool
-	// Outdated makes the gateway send empty responses to its peers. An earlier release responds like that when
-	// it is asked for a queue's message counts.
-	Outdated atomic.Bool
 }
 
 // start starts a gateway, and waits until it is a member.
@@ -101,9 +97,6 @@ func (f *Fleet) servePeers(m *FleetMember, o peers.Options, started <-chan struc
 	f.T.Helper()
 	server, err := peers.NewServer(o, func(ctx context.Context, from string, request []byte) ([]byte, error) {
 		<-started
-		if m.Outdated.Load() {
-			return nil, nil
-		}
 		if filter := f.OnPeer.Load(); filter != nil {
 			if err := (*filter)(m, from, request); err != nil {
 				return nil, err
@@ -140,14 +133,12 @@ func (f *Fleet) listen(name string) (lis net.Listener, address string) {
 // join starts a gateway's membership, which ends with the test.
 func (f *Fleet) join(conn *ydb.Conn, id members.ID, address string, peer peers.Options) *cluster.Cluster {
 	f.T.Helper()
-	latest := members.Protocols{Min: gateway.PeerProtocolMax, Max: gateway.PeerProtocolMax}
 	probe := func(ctx context.Context, m members.Member) error { return peers.Probe(ctx, peer, m.Peer, m.ID[:]) }
 
 	c, err := cluster.Start(cluster.Options{
-		ID: id, Name: peer.Name, Peer: address, Probe: cluster.ProbeFunc(probe), Logger: peer.Logger,
-		Coordination: conn.Coordination(), Topics: conn.Topics(), Scheme: conn.Scheme(),
+		ID: id, Name: peer.Name, Peer: address, Probe: probe, Logger: peer.Logger,
+		Coordination: conn.Coordination(), Scheme: conn.Scheme(),
 		Database: peer.Database, StateRoot: peer.StateRoot,
-		Protocols: cmp.Or(f.Protocols, latest), RaiseProtocol: true,
 	})
 	testcheck.Must(f.T, err)
 	f.T.Cleanup(c.Close)

@@ -256,9 +256,6 @@ func (c *editCommand) redriveWarnings(ctx context.Context, preview *admin.Previe
 	}
 
 	response, err := request[admin.RedriveWarnings](ctx, &c.selection, http.MethodGet, "redrive-warnings", values)
-	if err != nil && strings.Contains(err.Error(), "this path takes no parameters") { // It has taken the path for a queue's name.
-		return []string{"The gateway runs an earlier release, so any other consumer of the destination's topic can get the messages too."}
-	}
 	if err != nil {
 		return []string{"The other consumers of the destination are not known: " + err.Error()}
 	}

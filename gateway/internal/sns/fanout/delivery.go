@@ -56,8 +56,7 @@ type delivery struct {
 	failing string
 	// unreported is the offset after the last message whose denial was reported before its retries.
 	unreported int64
-	// sequenceNumber, if set, computes a message's SequenceNumber at delivery time. An upgrade switches to higher numbers,
-	// so a mix of cached and newly computed numbers could be out of order.
+	// sequenceNumber, if set, computes a message's SequenceNumber.
 	sequenceNumber func(offset int64) string
 
 	// missedBelow records, for each queue that was found missing, how far the SNS partition had been read when the lookup

@@ -6,7 +6,7 @@
 //
 // An SNS topic is a YDB topic with one consumer, and a subscription is a cursor (a read position) on it (ADR 45). The
 // gateway that owns the topic reads it, and package fanout delivers the messages (followed.go). A subscription from
-// release 0.3 has a dedicated YDB consumer until it is converted to a cursor (legacy_own_consumer.go).
+// release 0.3 has a dedicated YDB consumer until it is converted to a cursor (migrate_own_consumer.go).
 //
 // One goroutine (service.go) starts the consumers. It runs only while there are subscriptions. Service.mu guards the
 // maps of running deliveries, and is not held during I/O. Service.targets serializes the subscription changes that

@@ -42,7 +42,7 @@ func TestOnlyEnforceRejectsDefectivePolicies(t *testing.T) {
 
 				queues := []gateway.Declaration{{Name: name, Attributes: policy}}
 				topics := []declared.Topic{{Name: name, Attributes: policy}}
-				for _, err := range []error{s.Server.Declare(t.Context(), queues), s.Server.DeclareTopics(t.Context(), topics)} {
+				for _, err := range []error{s.Server.Declare(t.Context(), queues), s.Server.DeclareAll(t.Context(), nil, topics)} {
 					if (err == nil) != (status == "200") {
 						t.Errorf("%s: declaring %s: %v", mode, statement, err)
 					}

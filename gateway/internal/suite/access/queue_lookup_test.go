@@ -45,7 +45,7 @@ func TestLookupAddsAConsumerUnderTheRulesOfCreateQueue(t *testing.T) {
 		s.WantAs("ADMIN", "SetQueueAttributes", teststack.SetAttributesParams("jobs", teststack.RedriveTo("orders@dead")), "200")
 		s.CreateSNSTopic("u", nil)
 		s.WantSNS(snsAs(s, "ADMIN", "Subscribe", teststack.SubscribeParams("u", "orders@subscribed")...), "200")
-		testcheck.Must(t, s.Server.DeclareTopics(t.Context(), []declared.Topic{{Name: "v", Subscriptions: []declared.Subscription{{Queue: "orders@declared"}}}}))
+		testcheck.Must(t, s.Server.DeclareAll(t.Context(), nil, []declared.Topic{{Name: "v", Subscriptions: []declared.Subscription{{Queue: "orders@declared"}}}}))
 		s.WantConsumers("/local/orders", "dead", "declared", "read", "subscribed", "x1")
 
 		s.CreateYDBTopic("/local/order.events", 1) // CreateQueue rejects this name.

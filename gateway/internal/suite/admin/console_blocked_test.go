@@ -188,8 +188,7 @@ func TestConsoleKeepsItsMessagesIfTheBlockedGroupsStall(t *testing.T) {
 			blockGroups(s, url, 1)
 			s.Call("SendMessage", object{"QueueUrl": url, "MessageBody": "a later body", "MessageGroupId": "g0", "MessageDeduplicationId": "later"})
 
-			extension, _ := s.Server.Console().(console.Extension) // New needs it, and the page calls it.
-			c, err := console.New(console.Options{Gateway: stalledGroups{s.Server.Console(), onlyRanking}, Catalog: s.Catalog}, extension)
+			c, err := console.New(console.Options{Gateway: stalledGroups{s.Server.Console(), onlyRanking}, Catalog: s.Catalog})
 			testcheck.Must(t, err)
 			t.Cleanup(c.Close)
 			handler, err := admin.New(admin.Options{Console: c, Local: true})

@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/operator"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 )
@@ -39,7 +40,7 @@ func TestPeekAtAnyGateway(t *testing.T) {
 			Sent: millis("SentTimestamp"), FirstReceived: millis("ApproximateFirstReceiveTimestamp"),
 			Arrived:    millis("SentTimestamp"),
 			VisibleAt:  millis("ApproximateFirstReceiveTimestamp") + time.Minute.Milliseconds(),
-			Attributes: []admin.MessageAttribute{{Name: "key", Type: "Binary", Value: "AP8="}},
+			Attributes: []operator.MessageAttribute{{Name: "key", Type: "Binary", Value: "AP8="}},
 			Producer:   home.ReadRecords("/local/q.fifo", 0)[0].ProducerID,
 			Body:       admin.Body{Text: "one", Size: 3, StoredSize: 3},
 		}

@@ -14,10 +14,8 @@ import (
 	"sqsgate/gateway/internal/console"
 	"sqsgate/gateway/internal/operator"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
-	"sqsgate/members"
 )
 
 func wantWarnings(t *testing.T, preview admin.ReplayPreview, want ...string) {
@@ -75,24 +73,6 @@ func TestReplaySendsOnlyWhatWasCounted(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestReplayWithoutPlansSaysSo(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewFleet(t, teststack.FleetOptions{})
-		f.Protocols = members.Protocols{Min: uint32(format.Cursors), Max: uint32(format.Cursors)}
-		s := f.StartWithTasks("a")
-		s.CreateQueue("copies", nil)
-		_, lost := alternate(s.Stack, "q", 2)
-		preview := s.PreviewReplay("q", "all=true")
-		wantWarnings(t, preview, "Until every gateway is upgraded")
-		s.AdminCall(http.MethodPost, "q/replays?all=true&to=copies", new(admin.Replay))
-		if r := s.AwaitReplay("q"); r.Status != "COMPLETED" || r.Total != 0 || preview.Plan != "" {
-			t.Errorf("the replay is %+v, after a preview with the plan %q", r, preview.Plan)
-		}
-		s.WantFound("copies", "", lost...)
-	})
 }
 
 func TestReplayRejectsAnotherPlan(t *testing.T) {

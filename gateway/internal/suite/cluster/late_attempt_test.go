@@ -6,16 +6,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"sqsgate/gateway"
-	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
@@ -30,7 +27,6 @@ type lateLink struct {
 	sender, owner *teststack.Stack
 	queue         string
 	control       *topicd.Control
-	onLevel       atomic.Pointer[context.CancelFunc] // is called when a gateway checks the format level
 
 	mu      sync.Mutex
 	home    string
@@ -112,7 +108,7 @@ func newLateLink(t *testing.T) *lateLink {
 	server := testserver.Start(t, topicd.Options{})
 	l.control = server.Control
 	start := func(m lateMember) *teststack.Stack {
-		s := teststack.New(t, teststack.Options{SharedServer: server, Catalog: func(o *catalog.Options) { o.Level = l.level }, Join: func(*ydb.Conn) *homes.Homes {
+		s := teststack.New(t, teststack.Options{SharedServer: server, Join: func(*ydb.Conn) *homes.Homes {
 			h := homes.New(m, m, func(string) []byte { return nil }, slog.New(slog.DiscardHandler), nil)
 			t.Cleanup(h.Close)
 			return h
@@ -124,13 +120,6 @@ func newLateLink(t *testing.T) *lateLink {
 	l.queue = l.sender.CreateQueue("q.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true", "VisibilityTimeout": "600"})
 	l.want() // The sender learns the owner's term.
 	return l
-}
-
-func (l *lateLink) level() format.Level {
-	if cancel := l.onLevel.Load(); cancel != nil {
-		(*cancel)()
-	}
-	return format.Latest
 }
 
 // hold loses the next n requests to the owner, and keeps the first for deliver.
@@ -285,11 +274,10 @@ func TestLateAttempt(t *testing.T) {
 				ctx, cancel := context.WithCancel(l.t.Context())
 				defer cancel()
 
-				// The owner checks the format level between the receive and its response.
 				acknowledge := l.control.HoldAcks(l.owner.JournalPath("q.fifo"))
 				time.AfterFunc(time.Millisecond, func() {
-					l.onLevel.Store(&cancel)
 					acknowledge()
+					cancel()
 				})
 				_, err := l.owner.Server.PeerHandler(ctx, "sender", l.held)
 				testcheck.Must(l.t, err)

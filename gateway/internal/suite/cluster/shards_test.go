@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"sqsgate/consumer/journal"
-	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
@@ -71,16 +70,6 @@ func TestShardsAttribute(t *testing.T) {
 			t.Errorf("%s has %v", url, got)
 		}
 	}
-}
-
-func TestShardsNeedTheUpgrade(t *testing.T) {
-	t.Parallel()
-	s := teststack.Serve(t, teststack.Options{Catalog: func(o *catalog.Options) { o.Upgraded = func() bool { return false } }})
-	got, err := s.Do(t.Context(), s.Request("CreateQueue", object{"QueueName": "q", "Attributes": teststack.Sharded("q", 2)}))
-	if err != nil || !strings.Contains(string(got.Body), "Upgrade all gateways") {
-		t.Errorf("%d %s, %v", got.Status, got.Body, err)
-	}
-	s.CreateQueue("q", teststack.Sharded("q", 1))
 }
 
 func TestJournalGrowsWithTheQueue(t *testing.T) {

@@ -115,7 +115,7 @@ func TestShardsFollowAJournalOfAnotherSize(t *testing.T) {
 		path := m.JournalPath("q")
 		testcheck.Must(t, ydb.DropTopic(t.Context(), m.Conn.Topics(), path, ""))
 		journals := &journal.Topics{Topics: m.Conn.Topics(), Scheme: m.Conn.Scheme(), Logger: slog.New(slog.DiscardHandler)}
-		_, err := journals.EnsureSized(t.Context(), path, 8, nil) // as a shard with other settings does
+		_, err := journals.Ensure(t.Context(), path, 8, nil) // as a shard with other settings does
 		testcheck.Must(t, err)
 		roundTrip := func() {
 			for g := range 4 {

@@ -11,7 +11,6 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 )
 
@@ -127,20 +126,6 @@ func TestDefaultGroupIsFixedAtCreation(t *testing.T) {
 		s.WantError("CreateQueue", object{"QueueName": "q.fifo", "Attributes": fifoWithGroup("single")}, rejected, "attribute YdbDefaultGroup")
 		s.WantError("CreateQueue", object{"QueueName": "r.fifo", "Attributes": fifoWithGroup("one")}, rejected, "producer or single")
 		s.WantError("CreateQueue", object{"QueueName": "r", "Attributes": object{"YdbDefaultGroup": "single"}}, rejected, "only when FifoQueue")
-	})
-}
-
-func TestDefaultGroupNeedsUpgradedGateways(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := teststack.NewDistantFleet(t, format.Generations).All[0]
-		m.CreateQueue("q.fifo", object{"FifoQueue": "true"})
-
-		for name, attributes := range map[string]object{"r.fifo": fifoWithGroup("single"), "r@c.fifo": {"FifoQueue": "true"}} {
-			m.WantError("CreateQueue", object{"QueueName": name, "Attributes": attributes}, http.StatusBadRequest, "every gateway is upgraded")
-		}
-		if names := m.QueueNames(); !slices.Equal(names, []string{"q.fifo"}) {
-			t.Errorf("the queues are %q", names)
-		}
 	})
 }
 

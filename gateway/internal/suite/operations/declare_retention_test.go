@@ -151,7 +151,7 @@ func TestRestartKeepsTheBacklogOfASubscription(t *testing.T) {
 			testcheck.Elapse(70 * time.Second)
 
 			s = s.Restart(t, server)
-			testcheck.Must(t, s.Server.DeclareTopics(t.Context(), []declared.Topic{d}))
+			testcheck.Must(t, s.Server.DeclareAll(t.Context(), nil, []declared.Topic{d}))
 			s.WantStoredAttribute(entry.Subscription(name, "stalled"), "MessageRetentionPeriod", "3600")
 			s.WantStoredAttribute(entry.Subscription(name, "healthy"), "MessageRetentionPeriod", "60")
 

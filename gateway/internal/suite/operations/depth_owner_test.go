@@ -42,9 +42,9 @@ func TestDepthIsCountedByTheOwner(t *testing.T) {
 		if reads := readsDuring(f.Control, count); reads != 0 {
 			t.Errorf("%d read requests, want none", reads)
 		}
-		owner.Outdated.Store(true)
+		owner.ClosePeerPort()
 		if readsDuring(f.Control, count) == 0 {
-			t.Error("no read requests, although the owner is of an earlier version")
+			t.Error("no read requests, although the owner does not respond")
 		}
 	})
 }

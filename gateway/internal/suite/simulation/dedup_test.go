@@ -14,11 +14,9 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/ydb"
-	"sqsgate/members"
 	"sqsgate/partition"
 )
 
@@ -80,12 +78,10 @@ type dedupWrite struct {
 func newDedupRun(t *testing.T, seed uint64, hits *testfault.Hits, keep testfault.Keep) *dedupRun {
 	w := newEmptySimulation(t, seed, hits)
 	w.NoCooldown = true
-	w.Protocols = members.Protocols{Min: uint32(format.Oldest), Max: uint32(format.Latest)}
 	for range 2 + w.faults.IntN(2) {
 		w.join()
 	}
 	w.AwaitMembers()
-	w.awaitLevel(format.Latest, w.All...)
 	r := &dedupRun{simulation: w}
 	keep(r.completeHistory)
 	scopes := []string{"queue", "messageGroup"}

@@ -41,3 +41,10 @@ func (w *simulation) eitherType(name string) []simulated {
 	queues[w.seed/2%2].shards = simShards(w.seed, 2)
 	return queues
 }
+
+func (w *simulation) mustDo(v verdict, body []byte) {
+	w.T.Helper()
+	if v != done {
+		w.T.Errorf("a request was %s: %s%s", v, body, w.h.story())
+	}
+}

@@ -14,7 +14,6 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
@@ -36,7 +35,7 @@ func source(seed, n uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, n)) }
 // while settings change and partitions split. Three queues have 2, 3 and 5 shards. With an odd seed, processes stall and crash, networks fail in
 // one or both directions, catalogs are stale, and the topic server leaves calls without a response.
 // Every response must hold. With an even seed, gateways only leave and join, and no request may fail.
-// Each seed begins at format level 3, 4 or 5, and raises it under load. Targeted steps then set up rare moments.
+// Targeted steps first set up rare moments.
 // exemptions_test.go lists all that the checks tolerate.
 // The server and each gateway have clocks of their own (clocks_test.go).
 // Each seed picks a version of YDB, and the commits are checked at the topic server.
@@ -54,9 +53,6 @@ func TestSimulation(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Run("all features", func(t *testing.T) {
 				ran++
-				if simFirstLevel(seed) < format.Cursors {
-					hits.Add(hitRejected, 0)
-				}
 				keep := testfault.KeepHistory(t)
 				synctest.Test(t, func(t *testing.T) { newSimulation(t, seed, &hits, keep).run() })
 			})
@@ -97,9 +93,7 @@ func TestSimulation(t *testing.T) {
 			"split a shard", "count under load", "purge a standard queue", "purge a FIFO queue",
 			"move the dead letters of a standard queue", "move the dead letters of a FIFO queue",
 			"operator: delete", "operator: redrive", "operator: release", "operator: replay",
-			hitRaise, hitLagging, hitClockSet, hitRelapse,
-			ofLevel(hitNewCatalog, format.Cursors), ofLevel(hitNewJournal, format.Cursors), ofLevel(hitNewProducers, format.Cursors),
-			ofLevel(hitNewCatalog, format.Generations), ofLevel(hitNewMetadata, format.Generations))
+			hitClockSet, hitRelapse)
 	}
 }
 
@@ -185,12 +179,10 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits, keep testfau
 	w.commits.partitions = make(map[partitionSession]int64)
 	w.control.Intercept(w.commits.observe)
 	w.offsets = w.newCommitChecker()
-	old := w.joinOldest()
 	for range 2 + w.faults.IntN(3) {
 		w.join()
 	}
 	w.AwaitMembers()
-	w.raiseLevel(old, source(seed, 3))
 	w.runSteps()
 	w.AwaitMembers()
 	for _, q := range []simulated{{name: "std"}, {name: "std2", shards: simShards(seed, 0)}, {name: "one.fifo", fifo: true}, {name: "two.fifo", fifo: true, shards: simShards(seed, 1)}} {

@@ -12,29 +12,9 @@ import (
 	"time"
 
 	"sqsgate/gateway"
-	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 )
-
-// Until an upgrade is complete, the sequence numbers need a description, which fails for longer than the visibility timeout.
-func TestReceiveWithoutSequenceNumbersDoesNotCount(t *testing.T) {
-	upgrading := func(o *catalog.Options) { o.Level = func() format.Level { return format.DefaultGroups } }
-	teststack.Run(t, teststack.Options{Catalog: upgrading}, func(t *testing.T, s *teststack.Stack) {
-		const topic = "/local/q.fifo"
-		queue := s.CreateQueue("q.fifo", object{"FifoQueue": "true", "VisibilityTimeout": "1"})
-		s.Call("SendMessage", object{"QueueUrl": queue, "MessageBody": "x", "MessageGroupId": "g", "MessageDeduplicationId": "d"})
-		s.QueueAttributes(queue) // opens the queue
-		s.Pool.Forget(topic)
-		release := s.Control.FailLookups(topic, 1000)
-		if code := s.ErrorCode("ReceiveMessage", object{"QueueUrl": queue, "AttributeNames": []string{"All"}}); code != "ServiceUnavailable" {
-			t.Errorf("the receive failed with %s", code)
-		}
-		release()
-		s.WantFirstReceive(queue)
-	})
-}
 
 func TestDiscardedResponseDoesNotCount(t *testing.T) {
 	little := func(o *gateway.Options) { o.MaxAnswerBytes = 1 << 20 }
@@ -63,27 +43,6 @@ func TestReceiveOfAClientThatLeavesDuringTheAppendDoesNotCount(t *testing.T) {
 		if ctx.Err() == nil {
 			t.Fatal("the receive has not waited for its append")
 		}
-
-		s.WantFirstReceive(queue)
-	})
-}
-
-func TestReceiveThatLosesItsPartitionMapDoesNotCount(t *testing.T) {
-	upgrading := func(o *catalog.Options) { o.Level = func() format.Level { return format.DefaultGroups } }
-	teststack.Run(t, teststack.Options{Catalog: upgrading, Gateway: teststack.ShortTimeout}, func(_ *testing.T, s *teststack.Stack) {
-		const topic = "/local/q.fifo"
-		queue := s.CreateQueue("q.fifo", teststack.Sharded("q.fifo", 1))
-		s.SendGrouped(queue, "a1")
-		s.WantVisible(queue, 1)
-
-		acknowledge := s.Control.HoldAcks(s.JournalPath("q.fifo"))
-		time.AfterFunc(100*time.Millisecond, func() {
-			s.Pool.Forget(topic)
-			acknowledge()
-		})
-		mend := s.Control.Intercept(teststack.FailCalls("DescribeTopic", topic))
-		s.WantError("ReceiveMessage", object{"QueueUrl": queue, "AttributeNames": []string{"All"}}, 503, "")
-		mend()
 
 		s.WantFirstReceive(queue)
 	})

@@ -14,10 +14,8 @@ import (
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
-	"sqsgate/members"
 )
 
 func TestMoveTaskLeavesItsOwnReturns(t *testing.T) {
@@ -73,12 +71,11 @@ func TestMoveTaskKeepsItsEndsThroughSplitsAndAFailover(t *testing.T) {
 	}
 }
 
-// The level cannot rise while the task runs, so it must end without the latest formats.
+// Such a task has no end offsets.
 func TestMoveTaskOfAnEarlierReleaseEnds(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := teststack.NewFleet(t, teststack.FleetOptions{})
-		f.Protocols = members.Protocols{Min: uint32(format.DefaultGroups), Max: uint32(format.DefaultGroups)}
 		s := f.StartWithTasks("a")
 		jobs, dead := s.CreateWithDeadLetters("", 1)
 		s.SendGrouped(dead, "a1", "a2", "a3")

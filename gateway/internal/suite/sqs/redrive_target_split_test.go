@@ -10,10 +10,8 @@ import (
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
-	"sqsgate/members"
 )
 
 const (
@@ -25,18 +23,16 @@ const (
 
 // transfer is a way in which a gateway writes messages to a FIFO queue without a send.
 type transfer struct {
-	name  string
-	level format.Level
+	name string
 	// begin starts to transfer the messages of transferBodies. It returns a function that keeps the transfer going.
 	begin func(s *teststack.Stack) (proceed func(*teststack.Stack))
 }
 
 var transfers = []transfer{
-	{"dead letters", format.Latest, beginDeadLetters},
-	{"dead letters without lanes", format.Settings, beginDeadLetters},
-	{"move task", format.Latest, beginMoveTask},
-	{"replay", format.Latest, beginReplay},
-	{"SNS deliveries", format.Latest, beginDeliveries},
+	{"dead letters", beginDeadLetters},
+	{"move task", beginMoveTask},
+	{"replay", beginReplay},
+	{"SNS deliveries", beginDeliveries},
 }
 
 // transferBodies returns the bodies in the order of their sends. Each begins with its group.
@@ -105,9 +101,6 @@ func TestTransferIsExactlyOnceWhenItsTargetSplitsDuringAFailover(t *testing.T) {
 			{shards: 1, splits: 2, resumes: true},
 			{shards: 2, splits: 1, resumes: true},
 		} {
-			if c.shards > 1 && tr.level < format.Cursors {
-				continue
-			}
 			t.Run(fmt.Sprintf("%s %+v", tr.name, c), func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) { c.run(t, tr) })
@@ -127,7 +120,6 @@ type splitFailover struct {
 func (c splitFailover) run(t *testing.T, tr transfer) {
 	const path = "/local/" + transferTarget
 	f := teststack.NewFleet(t, teststack.FleetOptions{Log: new(testcheck.Log)})
-	f.Protocols = members.Protocols{Min: uint32(tr.level), Max: uint32(tr.level)}
 	f.All = []*teststack.FleetMember{f.StartWithTasks("a"), f.StartWithTasks("b")}
 	f.AwaitMembers()
 	first := f.All[0].Stack

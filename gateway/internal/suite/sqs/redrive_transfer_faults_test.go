@@ -14,9 +14,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/movetask"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
-	"sqsgate/members"
 	"sqsgate/topicd"
 )
 
@@ -28,7 +26,6 @@ func TestTransferInDoubtOutlastsOutages(t *testing.T) {
 		t.Run(tr.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := teststack.NewFleet(t, teststack.FleetOptions{Log: new(testcheck.Log)})
-				f.Protocols = members.Protocols{Min: uint32(tr.level), Max: uint32(tr.level)}
 				s := f.StartWithTasks("a").Stack
 				s.CreateQueue(transferTarget, teststack.Sharded(transferTarget, 1))
 
@@ -106,7 +103,7 @@ func TestTransferInDoubtSurvivesAFailover(t *testing.T) {
 	t.Parallel()
 	for _, begin := range []func(*teststack.Stack) func(*teststack.Stack){beginReplay, beginDeliveries} {
 		synctest.Test(t, func(t *testing.T) {
-			splitFailover{shards: 1, forgets: true}.run(t, transfer{level: format.Latest, begin: begin})
+			splitFailover{shards: 1, forgets: true}.run(t, transfer{begin: begin})
 		})
 	}
 }
@@ -182,15 +179,13 @@ func TestReplayRepeatsEachRoundThatFails(t *testing.T) {
 	})
 }
 
-// Until an upgrade is complete, a replay has no plan that would exclude them.
 func TestReplayDoesNotCopyItsOwnCopies(t *testing.T) {
 	t.Parallel()
-	upgrading := func(o *catalog.Options) { o.Level = func() format.Level { return format.Cursors } }
-	teststack.Run(t, teststack.Options{Catalog: upgrading}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		rounds := openReplay(s, "q")
 		defer rounds.Close()
 
-		for _, want := range [][]string{{"a1"}, nil} {
+		for _, want := range [][]string{nil, {"a1"}, nil} { // The first round makes the plan.
 			_, _, err := rounds.Next(t.Context(), 10)
 			testcheck.Must(t, err)
 			s.WantDrained("q", want...)

@@ -5,14 +5,10 @@ import (
 	"encoding/xml"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"sqsgate/codec"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
-	"sqsgate/members"
 )
 
 // sendNumbered sends a message to a FIFO queue, and returns its sequence number.
@@ -97,51 +93,6 @@ func TestPublicationsHaveDifferentSequenceNumbers(t *testing.T) {
 			if bodies[envelope.SequenceNumber] != envelope.Message {
 				t.Errorf("%+v has another number than Publish returned", envelope)
 			}
-		}
-	})
-}
-
-// Every gateway numbers like release 0.7 while that may run. Afterwards even one that has not read of the new level
-// gives the higher numbers.
-func TestSequenceNumbersDoNotFallDuringAnUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		levels := members.Protocols{Min: uint32(format.Oldest), Max: uint32(format.DefaultGroups)}
-		f := teststack.NewFleet(t, teststack.FleetOptions{Protocols: levels}, "old")
-		old := f.All[0]
-		f.Protocols.Max = uint32(format.Latest)
-		f.Add("a")
-		f.Add("b")
-		f.AwaitMembers()
-
-		queue := old.CreateQueue("q.fifo", object{"FifoQueue": "true"})
-		testcheck.Must(t, f.Control.Split("/local/q.fifo", 0))
-		for offset, m := range f.All {
-			want := codec.SequenceNumber(1, int64(offset))
-			sent := sendNumbered(m.Stack, queue, "g", m.Name)
-			if _, received := takeNumbered(m.Stack, queue); sent != want || received != want {
-				t.Errorf("%s gives the numbers %s and %s, want %s", m.Name, sent, received, want)
-			}
-		}
-
-		f.Kill(old)
-		f.AwaitMembers()
-		owner, others := f.Owner("q.fifo")
-		lagging := others[0]
-		defer lagging.FreezeCatalog(func() {})()
-		testcheck.Eventually(t, time.Minute, "the upgrade", func() bool { return owner.Catalog.Level() == format.Latest })
-
-		partitions, err := owner.Pool.Map(t.Context(), "/local/q.fifo")
-		testcheck.Must(t, err)
-		partition, _ := partitions.ForGroup("g")
-		for n, m := range []*teststack.FleetMember{owner, lagging} {
-			want := codec.UniqueSequenceNumber(partition, int64(3+n))
-			sent := sendNumbered(m.Stack, queue, "g", fmt.Sprint(n))
-			if _, received := takeNumbered(m.Stack, queue); sent != want || received != want {
-				t.Errorf("after the upgrade, %s gives the numbers %s and %s, want %s", m.Name, sent, received, want)
-			}
-		}
-		if lagging.Catalog.Level() == format.Latest {
-			t.Error("the catalog of the other gateway has not lagged")
 		}
 	})
 }
