@@ -48,13 +48,6 @@ func DescribeFlags(flags []*kong.Flag) []*kong.Flag {
 			flag.Group.Title += ":"
 		}
 		described = append(described, flag)
-		if former := formerName(flag.Name); former != "" {
-			alias := new(*flag)
-			alias.Value = new(*flag.Value)
-			alias.Name = former
-			alias.Help = "Alias of --" + flag.Name + ". ($" + envName(former) + ")"
-			described = append(described, alias)
-		}
 	}
 	slices.SortStableFunc(described, func(a, b *kong.Flag) int { return position(a) - position(b) })
 	return described

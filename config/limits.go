@@ -26,7 +26,7 @@ type Limits struct {
 
 	Requests     int   `name:"requests" default:"20000" help:"Maximum number of requests in flight, including long polls."`
 	RequestBytes Bytes `name:"request-bytes" default:"256MiB" help:"Maximum memory for the bodies of requests in flight (at least 64MiB)."`
-	AnswerBytes  Bytes `name:"response-bytes" aliases:"limits-answer-bytes" default:"256MiB" help:"Maximum memory for responses over 64KiB that are being written (at least 128MiB); half as much again is used to read their messages. Above 75%, receives fail with ServiceUnavailable, and the gateway is not ready."`
+	AnswerBytes  Bytes `name:"response-bytes" default:"256MiB" help:"Maximum memory for responses over 64KiB that are being written (at least 128MiB); half as much again is used to read their messages. Above 75%, receives fail with ServiceUnavailable, and the gateway is not ready."`
 }
 
 // TopicLimits bound the resources that clients of the embedded server's Topic API can use. They do

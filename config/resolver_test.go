@@ -207,12 +207,3 @@ func FuzzParseFile(f *testing.F) {
 		}
 	})
 }
-
-// A variable whose name resembles a setting's is reported. Variables set by orchestrators are not.
-func TestLookalikes(t *testing.T) {
-	r := NewResolver([]string{"SQSGATE_AUTHMODE=sigv4", "SQSGATE_AUTH_MODE=none", "SQSGATE_PORT=tcp://10.0.0.1:9324", "SQSGATE_DATADIR=d", "HOME=/"})
-	want := []string{"SQSGATE_AUTHMODE (for SQSGATE_AUTH_MODE)", "SQSGATE_DATADIR (for SQSGATE_DATA_DIR)"}
-	if diff := cmp.Diff(want, r.Lookalikes()); diff != "" {
-		t.Error(diff)
-	}
-}

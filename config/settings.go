@@ -18,26 +18,6 @@ type setting struct {
 	value    reflect.Value
 }
 
-// formerName returns the name under which a renamed setting was released, or "". That name keeps
-// working as a variable and a YAML key, and through the field's aliases tag as a flag.
-func formerName(flag string) string {
-	switch flag {
-	case "limits-response-bytes":
-		return "limits-answer-bytes"
-	case "receive-max-response-bytes":
-		return "receive-max-answer-bytes"
-	}
-	return ""
-}
-
-// allNames returns the names of a setting, the current one first.
-func allNames(flag string) []string {
-	if former := formerName(flag); former != "" {
-		return []string{flag, former}
-	}
-	return []string{flag}
-}
-
 // envName returns the variable that sets a flag.
 func envName(flag string) string {
 	return "SQSGATE_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))

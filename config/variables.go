@@ -43,12 +43,10 @@ func (a Auth) RejectUnknown(unknown []string) error {
 	return invalid("auth.*", "", "unknown environment variable %s: correct or unset it", unknown[i])
 }
 
-// settingVariables returns the variables of the server's settings, including their former names.
+// settingVariables returns the variables of the server's settings.
 func settingVariables() (names []string) {
 	for _, s := range new(Config).settings() {
-		for _, name := range allNames(s.name) {
-			names = append(names, envName(name))
-		}
+		names = append(names, envName(s.name))
 	}
 	return names
 }

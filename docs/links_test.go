@@ -92,7 +92,7 @@ func TestIndexListsEveryPage(t *testing.T) {
 
 	index := read(t, "README.md")
 	for _, page := range pages {
-		if page == "README.md" || page == "CONFIG.md" { // They only point to other pages.
+		if page == "README.md" {
 			continue
 		}
 		if !strings.Contains(index, "("+page+")") {

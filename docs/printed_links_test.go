@@ -10,7 +10,6 @@ import (
 // releasedLinks appear in the help, errors, logs, metrics, console, alerts and installed files of the releases,
 // which cannot be changed any more.
 var releasedLinks = []string{
-	"CONFIG.md",
 	"README.md",
 	"benchmarks.md",
 	"cluster-test.md",

@@ -88,7 +88,7 @@ func TestOversize(t *testing.T) {
 				t.Errorf("nothing is counted as %s", outcome)
 			}
 		}
-	}, "--receive-max-answer-bytes", "8MiB")
+	}, "--receive-max-response-bytes", "8MiB")
 }
 
 // storedText returns the data that a message's body encodes.

@@ -31,10 +31,6 @@ var errPartlyThrottled = api.Errorf(api.ServiceUnavailable,
 
 // sendBatch stores and traces the messages of a batch. It returns their results, or an error if the request must fail.
 func (c *call) sendBatch(ctx context.Context, opts *Options, b *broker.Broker, q *broker.Queue, messages []codec.Message) ([]broker.Sent, error) {
-	if opts.SendResultsByEntry {
-		return c.send(ctx, opts, b, q, messages), nil
-	}
-
 	sent := b.Send(ctx, q, messages, cap(c.body), partition.WriteOptions{Whole: true})
 	result := c.resendThrottled(ctx, b, q, messages, sent, resendDeadline(ctx, opts.RequestTimeout))
 

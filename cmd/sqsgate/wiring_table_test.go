@@ -234,7 +234,6 @@ func apiWirings() []wiring {
 			"server.broker.purged.every":  time.Minute,
 			"server.broker.deleted.every": time.Minute,
 		}},
-		{flags: "--send-results-by-entry", want: fields{"server.opts.SendResultsByEntry": true}},
 		{flags: "--cors-origins=https://app.test", want: fields{"server.origins.set": "map[https://app.test:true]"}},
 		{flags: "--admin-token=the-token-of-a-flag", want: fields{
 			"adminServer.Handler.opts.Token": "the-token-of-a-flag",

@@ -25,8 +25,6 @@ type Options struct {
 	Logger *slog.Logger
 	// FIFORate is the messages per second that a FIFO partition accepts.
 	FIFORate int
-	// SendResultsByEntry reports throttled batch entries in Failed.
-	SendResultsByEntry bool
 	// Control enables Gateway.Split. It adds work to every call of the topic server.
 	Control bool
 }

@@ -45,7 +45,7 @@ func startProcess(opts Options, disk vfs.FS) (*process, error) {
 		return nil, err
 	}
 
-	p := &process{topics: topics, backend: gateway.Options{Logger: opts.Logger, SendResultsByEntry: opts.SendResultsByEntry}}
+	p := &process{topics: topics, backend: gateway.Options{Logger: opts.Logger}}
 	err = p.backend.Connect(gateway.BackendOptions{
 		Conn:    topics.Conn,
 		Catalog: catalog.Options{RefreshInterval: seldom},

@@ -48,7 +48,6 @@ const (
 	oneWay = 5 * time.Millisecond
 
 	gatewayThrottled = "a send that the gateway throttled"
-	gatewayFailed    = "an entry that the gateway failed"
 )
 
 // client injects faults between the libraries and the SDK, and records what the gateway has done.
@@ -148,9 +147,6 @@ func (c *client) SendMessageBatch(ctx context.Context, in *sqs.SendMessageBatchI
 		return nil, err
 	}
 
-	if len(out.Failed) > 0 {
-		c.hits.Add(gatewayFailed, len(out.Failed))
-	}
 	out.Failed = append(out.Failed, failed...)
 	return out, nil
 }

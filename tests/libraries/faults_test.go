@@ -61,14 +61,12 @@ func TestEachFault(t *testing.T) {
 
 func TestGatewayThrottles(t *testing.T) {
 	testsize.Slow(t)
-	for hit, byEntry := range map[string]bool{gatewayThrottled: false, gatewayFailed: true} {
-		for _, q := range []queue{fifo, shardedFIFO} {
-			t.Run(fmt.Sprintf("%s/by entry=%t", q.name, byEntry), func(t *testing.T) {
-				s := scenario{queue: q, messages: 400, groups: 50, noRedrive: true, requiredHits: []string{hit}}
-				s.gateway = testgateway.Options{FIFORate: 25, SendResultsByEntry: byEntry}
-				s.run(t, nil)
-			})
-		}
+	for _, q := range []queue{fifo, shardedFIFO} {
+		t.Run(q.name, func(t *testing.T) {
+			s := scenario{queue: q, messages: 400, groups: 50, noRedrive: true, requiredHits: []string{gatewayThrottled}}
+			s.gateway = testgateway.Options{FIFORate: 25}
+			s.run(t, nil)
+		})
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
-	"sqsgate/gateway"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/partition"
@@ -31,51 +30,48 @@ func dropWritesOf(s *teststack.Stack, body string) (undo func()) {
 // The partition has one token, and ten more are due within the wait. The penalty of a busy group leaves it eight of those.
 func TestSingleSendsOfABusyGroupLeaveRoom(t *testing.T) {
 	t.Parallel()
-	for byEntry, want := range map[bool]int64{false: 9, true: 11} {
-		limits := teststack.Options{
-			Gateway: func(o *gateway.Options) { o.SendResultsByEntry = byEntry },
-			Pool: func(o *partition.Options) {
-				o.FIFORate = 10
-				o.FIFOBurst = 1
-				o.ThrottleWait = time.Second
-			},
-		}
-		teststack.Run(t, limits, func(t *testing.T, s *teststack.Stack) {
-			q := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
-			s.CreateSNSTopic("events.fifo", teststack.Attributes{"FifoTopic": "true"})
-
-			for action, send := range map[string]func(id string) bool{
-				"SendMessage": func(id string) bool {
-					message := object{"QueueUrl": q, "MessageBody": "m", "MessageGroupId": "g", "MessageDeduplicationId": id}
-					got, err := s.Do(t.Context(), s.Request("SendMessage", message))
-					return err == nil && got.Status == http.StatusOK
-				},
-				"Publish": func(id string) bool {
-					request := s.SNSRequest("Publish", "TopicArn", teststack.TopicARNPrefix+"events.fifo", "Message", "m", "MessageGroupId", "g", "MessageDeduplicationId", id)
-					return s.DoSNS(request).Text("MessageId") != ""
-				},
-			} {
-				send("first")
-				testcheck.Elapse(time.Second)
-
-				var confirmed atomic.Int64
-				var senders sync.WaitGroup
-				for i := range 12 {
-					senders.Go(func() {
-						if send(fmt.Sprint(i)) {
-							confirmed.Add(1)
-						}
-					})
-					synctest.Wait()
-				}
-				senders.Wait()
-
-				if got := confirmed.Load(); got != want {
-					t.Errorf("%s with SendResultsByEntry=%t: %d calls succeeded, want %d", action, byEntry, got, want)
-				}
-			}
-		})
+	limits := teststack.Options{
+		Pool: func(o *partition.Options) {
+			o.FIFORate = 10
+			o.FIFOBurst = 1
+			o.ThrottleWait = time.Second
+		},
 	}
+	teststack.Run(t, limits, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
+		s.CreateSNSTopic("events.fifo", teststack.Attributes{"FifoTopic": "true"})
+
+		for action, send := range map[string]func(id string) bool{
+			"SendMessage": func(id string) bool {
+				message := object{"QueueUrl": q, "MessageBody": "m", "MessageGroupId": "g", "MessageDeduplicationId": id}
+				got, err := s.Do(t.Context(), s.Request("SendMessage", message))
+				return err == nil && got.Status == http.StatusOK
+			},
+			"Publish": func(id string) bool {
+				request := s.SNSRequest("Publish", "TopicArn", teststack.TopicARNPrefix+"events.fifo", "Message", "m", "MessageGroupId", "g", "MessageDeduplicationId", id)
+				return s.DoSNS(request).Text("MessageId") != ""
+			},
+		} {
+			send("first")
+			testcheck.Elapse(time.Second)
+
+			var confirmed atomic.Int64
+			var senders sync.WaitGroup
+			for i := range 12 {
+				senders.Go(func() {
+					if send(fmt.Sprint(i)) {
+						confirmed.Add(1)
+					}
+				})
+				synctest.Wait()
+			}
+			senders.Wait()
+
+			if got := confirmed.Load(); got != 9 {
+				t.Errorf("%s: %d calls succeeded, want 9", action, got)
+			}
+		}
+	})
 }
 
 // Each partition stores the batch's first entry. Before the resend, another request fills partition 0 for good.

@@ -256,18 +256,3 @@ func TestThrottledEntryIsNotTheSendersFault(t *testing.T) {
 		}
 	})
 }
-
-func TestSendResultsByEntry(t *testing.T) {
-	t.Parallel()
-	byEntry := func(o *gateway.Options) { o.SendResultsByEntry = true }
-	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewFleet(t, teststack.FleetOptions{Gateway: byEntry, Pool: teststack.FIFORate(1)}, "a", "b")
-		q := f.All[0].CreateQueue("q.fifo", object{"FifoQueue": "true"})
-
-		for _, m := range f.All {
-			teststack.WantBatch(t, m.TryBatch(t.Context(), q, teststack.BatchEntries(m.Name, "g", "h")), "1 [{1 RequestThrottled false}]")
-			teststack.WantBatch(t, m.TryBatch(t.Context(), q, teststack.BatchEntries("never", "g")), "0 [{0 RequestThrottled false}]")
-			testcheck.Elapse(time.Second)
-		}
-	})
-}
