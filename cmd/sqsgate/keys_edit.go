@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/google/renameio/v2"
+
 	"sqsgate/config"
 	"sqsgate/internal/retry"
 )
@@ -73,7 +75,17 @@ func lockExclusive(ctx context.Context, f *os.File) error {
 
 // replaceSecretFile renames a new file of mode 0600 over path.
 func replaceSecretFile(path string, content []byte) error {
-	return replaceFile(path, content, func(tmp *os.File) error { return errors.Join(copyAccess(tmp, path), tmp.Sync()) })
+	tmp, err := renameio.NewPendingFile(path, renameio.WithPermissions(0o600), renameio.WithTempDir(filepath.Dir(path)))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = tmp.Cleanup() }() // It only acts after an error, which is the cause.
+
+	_, err = tmp.Write(content)
+	if err := errors.Join(err, copyAccess(tmp.File, path)); err != nil {
+		return err
+	}
+	return tmp.CloseAtomicallyReplace()
 }
 
 // copyAccess keeps the owner of the previous file, and its group if the mode was 0640 or 0440.

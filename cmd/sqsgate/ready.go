@@ -9,8 +9,11 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"path/filepath"
 	"strconv"
 	"syscall"
+
+	"github.com/google/renameio/v2"
 
 	"sqsgate/config"
 )
@@ -124,7 +127,7 @@ func (f *readyFile) write(a addresses) error {
 	}
 	raw = append(raw, '\n')
 	// Other users may need to read the file.
-	if err := replaceFile(f.path, raw, func(tmp *os.File) error { return tmp.Chmod(0o644) }); err != nil {
+	if err := renameio.WriteFile(f.path, raw, 0o644, renameio.IgnoreUmask(), renameio.WithTempDir(filepath.Dir(f.path))); err != nil {
 		return err
 	}
 	f.written = raw

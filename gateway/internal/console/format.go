@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"sqsgate/gateway/admin"
 	"sqsgate/internal/human"
 )
@@ -51,14 +53,8 @@ func segments(s string) (parts []string) {
 	return parts
 }
 
-// formatCount separates the thousands of a number that is not negative.
-func formatCount(n int64) string {
-	text := strconv.FormatInt(n, 10)
-	for i := len(text) - 3; i > 0; i -= 3 {
-		text = text[:i] + "," + text[i:]
-	}
-	return text
-}
+// formatCount separates the thousands of a number.
+func formatCount(n int64) string { return humanize.Comma(n) }
 
 func formatMessages(n int64) string {
 	if n == 1 {

@@ -1,9 +1,9 @@
 package entry
 
 import (
-	"crypto/rand"
-	"fmt"
 	"strings"
+
+	"github.com/google/uuid"
 )
 
 const (
@@ -55,13 +55,7 @@ func Split(name string) (topic, queue string) {
 }
 
 // NewConsumer returns a consumer name that has never been used.
-func NewConsumer() string {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // never fails
-	b[6] = b[6]&0x0f | 0x40
-	b[8] = b[8]&0x3f | 0x80
-	return fmt.Sprintf("%s%x-%x-%x-%x-%x", consumerPrefix, b[:4], b[4:6], b[6:8], b[8:10], b[10:])
-}
+func NewConsumer() string { return consumerPrefix + uuid.NewString() }
 
 // IsConsumer reports whether a consumer belongs to an SNS topic or subscription.
 func IsConsumer(consumer string) bool { return strings.HasPrefix(consumer, consumerPrefix) }
