@@ -3,12 +3,13 @@ package config
 import (
 	"net"
 	"net/netip"
-	"os"
+
+	"sqsgate/internal/textfile"
 )
 
 // readSecret reads a secret from the file of a setting, ignoring a trailing newline.
 func readSecret(key, file string) (Secret, error) {
-	raw, err := os.ReadFile(file)
+	raw, err := textfile.Read(file, textfile.MaxSecretBytes)
 	if err != nil {
 		return "", &Error{Key: key, Value: file, Err: err}
 	}
@@ -36,7 +37,7 @@ func (g Gateway) validateAdminToken() error {
 	case g.AdminToken == mask:
 		return invalid("admin-token", "", "this is the mask that sqsgate check prints, not a token")
 	case g.AdminToken != "" && !matches(`^[!-~]{16,1000}$`, string(g.AdminToken)):
-		return invalidSecret("admin-token", g.AdminToken, "want 16 to 1000 printable characters")
+		return invalid("admin-token", "", "want 16 to 1000 printable characters")
 	case g.AdminToken == "" && g.AdminProfiles && !loopback(g.AdminListen):
 		return invalid("admin-profiles", "", "needs --admin-token-file, because --admin-listen %s is not a loopback address", g.AdminListen)
 	}

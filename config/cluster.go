@@ -3,9 +3,10 @@ package config
 import (
 	"errors"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
+
+	"sqsgate/internal/textfile"
 )
 
 var (
@@ -117,7 +118,7 @@ func (g Gateway) credentials() error {
 
 // clusterPassword reads the file of --ydb-password-file. Unlike other secrets it may be empty.
 func clusterPassword(file string) (Secret, error) {
-	raw, err := os.ReadFile(file)
+	raw, err := textfile.Read(file, textfile.MaxSecretBytes)
 	if err != nil {
 		return "", &Error{Key: "ydb-password-file", Value: file, Err: err}
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"sqsgate/internal/textfile"
 )
 
 // IgnoredFiles returns a warning for each file of --definitions, SQSGATE_DEFINITIONS or SQSGATE_CONFIG that a flag replaces.
@@ -86,13 +88,12 @@ func sameFile(a, b string) bool {
 
 // readValues returns the settings of a file by flag name.
 func readValues(file string) (map[string]fileValue, error) {
-	f, err := os.Open(file)
+	text, err := textfile.Read(file, maxFileBytes)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = f.Close() }() // it was only read
 
-	values, err := parseFile(f)
+	values, err := parseFile(text)
 	for name, v := range values {
 		v.file = file
 		values[name] = v

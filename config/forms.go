@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,8 +37,8 @@ func decodeString(ctx *kong.DecodeContext, target reflect.Value) error {
 		if s == "warning" {
 			s = "warn"
 		}
-		// The parser checks its choices only after the Resolver, which names the comma and the value's source.
-		if ctx.Value.Enum != "" && strings.HasSuffix(s, ",") {
+		// The parser checks its choices only after the Resolver, which names the value's source.
+		if ctx.Value.Enum != "" && !slices.Contains(ctx.Value.EnumSlice(), s) {
 			return fmt.Errorf("%q is not one of %s", s, strings.Join(ctx.Value.EnumSlice(), ", "))
 		}
 	case "address":

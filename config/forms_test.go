@@ -65,15 +65,14 @@ func TestNestedKeysWithDashes(t *testing.T) {
 func TestMistakesInTheFileAreExplained(t *testing.T) {
 	for file, want := range map[string]string{
 		"request_timeout: 10\n":                      "write 10s",
-		"fifo:\n\tthrottle_wait: 1s\n":               "line 2 is indented with a tab",
-		"fifo:\n\u00a0\u00a0throttle_wait: 1s\n":     "line 2 has a non-breaking or other special space (U+00A0)",
-		"# a:\u00a0b\nregion:\u00a0eu-west-1\n":      "line 2 has a non-breaking",
-		"queues:\n  -\u00a0name: q\n":                "line 2 has a non-breaking",
+		"fifo:\n\tthrottle_wait: 1s\n":               "line 2: found character that cannot start any token",
+		"fifo:\n\u00a0\u00a0throttle_wait: 1s\n":     "line 1: want a mapping",
+		"# a:\u00a0b\nregion:\u00a0eu-west-1\n":      "line 2: want a mapping",
+		"queues:\n  -\u00a0name: q\n":                "line 2: want a list of queues",
 		"public_url: http://a\npublic-url: http://b": "already set on line 1",
-
-		"include classpath(\"application.conf\")\nqueues {\n  a {}\n}\n": "ElasticMQ configuration (HOCON), not sqsgate's YAML: convert its queues with `sqsgate import FILE",
-		"queues {\n\ta { delay = 5 seconds }\n}\n":                       "ElasticMQ",
-		"Local:\n  Host: localhost\n  Queues:\n    - Name: a\n":          "GoAWS configuration, not sqsgate's: convert its queues with `sqsgate import FILE",
+		"{admin_token:\u00a0HUSH}":                   `line 1: unknown key "admin_token:...": want a space`,
+		"log_level: debug,\n":                        `line 1: "debug," is not one of`,
+		"Local:\n  Host: localhost\n":                `line 1: unknown key "Local"`,
 	} {
 		if _, _, err := parse(t, []string{"--config={file}"}, nil, file); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", file, err, want)

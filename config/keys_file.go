@@ -2,18 +2,16 @@ package config
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"regexp"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
 
-	"sqsgate/internal/human"
+	"sqsgate/internal/textfile"
 )
 
 // endMarker is YAML's end of a document. A keys file must end with it, because most prefixes of a
@@ -37,8 +35,13 @@ func NewKeysFile() *KeysFile {
 	}}
 }
 
-// ReadKeysFile returns the contents of a keys file, which must be a regular file of bounded size.
-func ReadKeysFile(path string) ([]byte, error) { return readRegularFile(path) }
+// ReadKeysFile returns the text of a keys file. It rejects a pipe, which can block and be read only once.
+func ReadKeysFile(path string) ([]byte, error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return nil, errors.New("not a regular file")
+	}
+	return textfile.Read(path, maxFileBytes)
+}
 
 // OpenKeysFile reads and parses a keys file.
 func OpenKeysFile(path string) (*KeysFile, error) {
@@ -49,53 +52,22 @@ func OpenKeysFile(path string) (*KeysFile, error) {
 	return ParseKeysFile(raw)
 }
 
-// readRegularFile reads a file of bounded size. It rejects a pipe, which can block and be read only once.
-func readRegularFile(path string) ([]byte, error) {
-	info, err := os.Stat(path)
-	switch {
-	case err != nil:
-		return nil, err
-	case !info.Mode().IsRegular():
-		return nil, errors.New("not a regular file")
-	case info.Size() > maxFileBytes:
-		return nil, fmt.Errorf("the file is larger than %s", Bytes(maxFileBytes))
-	}
-	return os.ReadFile(path)
-}
-
 // ParseKeysFile parses and validates a keys file: a mapping with the list "keys", either as JSON or
 // as YAML that ends with the line "...".
 func ParseKeysFile(raw []byte) (*KeysFile, error) {
-	raw = bytes.TrimPrefix(raw, []byte("\ufeff")) // the byte order mark of some editors
-	f, err := parseKeysFile(raw)
-	if err != nil {
-		return nil, cmp.Or(checkSpaces(string(raw)), err)
-	}
-	return f, nil
-}
-
-func parseKeysFile(raw []byte) (*KeysFile, error) {
 	if json.Valid(raw) {
 		raw = yamlOfJSON(raw)
 	} else if !bytes.HasSuffix(bytes.TrimRight(raw, " \t\r\n"), []byte("\n"+endMarker)) {
-		return nil, whyIncomplete(raw)
+		return nil, incompleteError(raw)
 	}
 
-	f := &KeysFile{doc: new(yaml.Node)}
-	dec := yaml.NewDecoder(bytes.NewReader(raw))
-	if err := dec.Decode(f.doc); err != nil {
-		// The parser's message can quote the file, so only its line number is kept.
-		invalid := fmt.Errorf("%sinvalid YAML", regexp.MustCompile(`line \d+: `).FindString(err.Error()))
-		return nil, cmp.Or(checkTabs(string(raw)), checkComments(string(raw)), invalid)
-	}
-	if err := dec.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
-		return nil, errors.New("more than one YAML document")
-	}
-	if alias := cyclicAlias(f.doc, nil); alias != nil { // Remove could not expand it.
-		return nil, fmt.Errorf("line %d: an alias is inside the value that it refers to", alias.Line)
+	doc, err := parseDocument(raw)
+	if err != nil {
+		return nil, err
 	}
 
-	err := eachKey(f.doc.Content[0], "a mapping with the list keys", func(name, value *yaml.Node) error {
+	f := &KeysFile{doc: doc}
+	err = eachKey(f.doc.Content[0], "a mapping with the list keys", func(name, value *yaml.Node) error {
 		if name.Value != "keys" {
 			return unknownField(name, "keys")
 		}
@@ -103,7 +75,7 @@ func parseKeysFile(raw []byte) (*KeysFile, error) {
 		return nil
 	})
 	if err != nil {
-		return nil, cmp.Or(checkComments(string(raw)), err)
+		return nil, err
 	}
 	if f.list == nil || f.list.Kind != yaml.SequenceNode {
 		return nil, errors.New(`want a list of keys; a file without keys has "keys: []"`)
@@ -116,6 +88,16 @@ func parseKeysFile(raw []byte) (*KeysFile, error) {
 		return nil, withoutSetting(err)
 	}
 	return f, nil
+}
+
+// incompleteError returns the error for a file that is not JSON, and does not end with endMarker. It has only the line
+// of the JSON parser's error, whose text quotes the file.
+func incompleteError(raw []byte) error {
+	line := 1
+	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(raw, new(any))); ok {
+		line += bytes.Count(raw[:max(syntax.Offset-1, 0)], []byte("\n"))
+	}
+	return fmt.Errorf("the file is incomplete or not a keys file: as YAML, its last line must be %q, and as JSON, it has a syntax error in line %d", endMarker, line)
 }
 
 // yamlOfJSON replaces the escape \/, which some JSON encoders write and the YAML parser rejects.
@@ -131,7 +113,7 @@ func yamlOfJSON(raw []byte) []byte {
 // withoutSetting turns an error about auth.keys into one that names only the key.
 func withoutSetting(err error) error {
 	if bad, ok := errors.AsType[*Error](err); ok {
-		return fmt.Errorf("key %q: %w", shownKeyID(bad.Value), human.ExplainTrailing(bad.Err, bad.Value))
+		return fmt.Errorf("key %q: %w", shownKeyID(bad.Value), bad.Err)
 	}
 	return err
 }

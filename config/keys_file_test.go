@@ -38,12 +38,12 @@ func TestBadKeysFile(t *testing.T) {
 	for file, want := range map[string]string{
 		"-----BEGIN PRIVATE KEY-----\nhush1\n-----END PRIVATE KEY-----\n": "not a keys file",
 		`{"id": "x", "private_key": "hush1"}`:                             `unknown key "id"`,
-		"\n...":                                                           "invalid YAML",
+		"\n...":                                                           "did not find expected node content",
 		"null":                                                            "want a mapping",
 		"keys:\n...":                                                      "keys: []",
 		"keys: []\n...\nkeys: []\n...":                                    "more than one",
 		"keys: [{access_key_id: A, secret:hush1}]\n...":                                     "line 1: unknown key",
-		"keys: [{access_key_id: A, secret: *hush1}]\n...":                                   "invalid YAML",
+		"keys: [{access_key_id: A, secret: *hush1}]\n...":                                   "has no anchor",
 		"keys: [{access_key_id: A}]\n...":                                                   `key "A": needs a secret`,
 		"keys: [{access_key_id: A, secret: hush1}, {access_key_id: A, secret: hush1}]\n...": "duplicate",
 	} {

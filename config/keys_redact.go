@@ -56,7 +56,7 @@ func secretFileError(err error, path string) error {
 	isBase64 := matches(`^[A-Za-z0-9+/=_-]{16,}\s*$`, path) && matches(`[A-Z]`, path) && matches(`[0-9+=]|[a-z][A-Z]`, path)
 	hasExtension := matches(`^[a-z0-9_.-]+\.[a-z]{2,8}$`, path)
 	if hasExtension || (strings.Contains(path, "/") && !isBase64) {
-		return fmt.Errorf("secret_file: %w", explainUnexpanded(err, path))
+		return fmt.Errorf("secret_file: %w", err)
 	}
 
 	if withPath, ok := errors.AsType[*fs.PathError](err); ok {

@@ -22,7 +22,7 @@ func TestMisplacedSecretStaysOutOfErrors(t *testing.T) {
 		`{access_key_id: A, secret_file: HUSH}`:                              "no such file",
 		`{access_key_id: A, secret: a, principal: "shop HUSH"}`:              "principal",
 		`{access_key_id: A, secret: a, actions: [HUSH]}`:                     "is unknown",
-		`{access_key_id: A, secret: a, actions: ["HUSH,"]}`:                  "ends with a comma",
+		`{access_key_id: A, secret: a, actions: ["HUSH,"]}`:                  "is unknown",
 		`{access_key_id: A, secret: a, limits: {queues: HUSH}}`:              "queues",
 		`{access_key_id: A, secret: a, limits: {request_bytes: HUSH}}`:       "request_bytes",
 		`{access_key_id: A, HUSH}`:                                           "unknown key",

@@ -66,6 +66,10 @@ func eachKey(node *yaml.Node, want string, set func(name, value *yaml.Node) erro
 
 // unknownKey returns the error for a key that a mapping does not allow. It suggests a similar one of the valid keys.
 func unknownKey(name *yaml.Node, valid ...string) error {
+	// Without an ordinary space after the colon, the value is part of the key, and it may be a secret.
+	if key, _, hasValue := strings.Cut(name.Value, ":"); hasValue {
+		return fmt.Errorf("line %d: unknown key %q: want a space after the colon", name.Line, key+":...")
+	}
 	if meant := human.Closest(name.Value, valid); meant != "" {
 		return fmt.Errorf("line %d: unknown key %q (did you mean %q?)", name.Line, name.Value, meant)
 	}

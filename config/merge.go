@@ -14,7 +14,7 @@ import (
 func mergedContent(mapping *yaml.Node, normalize func(string) string) []*yaml.Node {
 	var content []*yaml.Node
 	definedIn := make(map[string]*yaml.Node)
-	visited := make(map[*yaml.Node]bool) // Aliases can repeat a mapping, or form a cycle.
+	visited := make(map[*yaml.Node]bool) // Aliases can repeat a mapping.
 
 	var add func(*yaml.Node)
 	add = func(n *yaml.Node) {
@@ -62,18 +62,4 @@ func mergeSources(key, value *yaml.Node) ([]*yaml.Node, bool) {
 	}
 	isOther := func(n *yaml.Node) bool { return resolveAlias(n).Kind != yaml.MappingNode }
 	return sources, !slices.ContainsFunc(sources, isOther)
-}
-
-// cyclicAlias returns an alias at or below n that refers to one of its own ancestors, or nil.
-func cyclicAlias(n *yaml.Node, ancestors []*yaml.Node) *yaml.Node {
-	if n.Kind == yaml.AliasNode && slices.Contains(ancestors, n.Alias) {
-		return n
-	}
-	ancestors = append(ancestors, n)
-	for _, child := range n.Content {
-		if alias := cyclicAlias(child, ancestors); alias != nil {
-			return alias
-		}
-	}
-	return nil
 }

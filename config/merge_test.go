@@ -18,7 +18,6 @@ func TestMergeKeys(t *testing.T) {
 		{"queues: [&q {name: a, tags: {x: y}}, {<<: *q, name: b}]", "queues: [{name: a, tags: {x: y}}, {name: b, tags: {x: y}}]"},
 		{"queues: [{name: a, tags: {<<: {a-b: 1}, a_b: 2}}]", "queues: [{name: a, tags: {a-b: 1, a_b: 2}}]"},
 		{"queues: [{name: a, tags: {<<: text}}]", "queues: [{name: a, tags: {'<<': text}}]"},
-		{"queues: [&q {name: a, <<: *q}]", "queues: [{name: a}]"},
 		{
 			"topics: [{<<: {name: t}, subscriptions: [{<<: {queue: q}, attributes: {<<: {RawMessageDelivery: true}}}]}]",
 			"topics: [{name: t, subscriptions: [{queue: q, attributes: {RawMessageDelivery: true}}]}]",

@@ -96,7 +96,7 @@ func (p Peer) secrets() error {
 		case string(s) == mask:
 			return invalid("peer-secret", "", "the secret is the mask that sqsgate check prints")
 		case len(s) < minPeerSecret || len(s) > peerSecretBytes:
-			return invalidSecret("peer-secret", Secret(s), "want %d to %d bytes", minPeerSecret, peerSecretBytes)
+			return invalid("peer-secret", "", "want %d to %d bytes", minPeerSecret, peerSecretBytes)
 		}
 	}
 	return nil

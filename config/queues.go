@@ -103,7 +103,7 @@ func attributeText(n *yaml.Node) (string, error) {
 	return strings.TrimSuffix(out.String(), "\n"), err
 }
 
-// policyNodes yields root and every node below it once, also if aliases repeat nodes or form a cycle.
+// policyNodes yields root and every node below it once, also if aliases repeat nodes.
 func policyNodes(root *yaml.Node) iter.Seq[*yaml.Node] {
 	return func(yield func(*yaml.Node) bool) {
 		seen := make(map[*yaml.Node]bool)

@@ -196,7 +196,7 @@ func FuzzParseFile(f *testing.F) {
 	f.Add("fifo: &f\n  throttle_wait: 1s\nauth: *f\n")
 	f.Add("? [a]\n: b\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		values, err := parseFile(strings.NewReader(text))
+		values, err := parseFile([]byte(text))
 		if err == nil && values == nil {
 			t.Error("neither values nor an error")
 		}

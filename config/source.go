@@ -14,8 +14,7 @@ import (
 
 // Source returns where an invalid setting was read: a variable, or a file and line. For a queue, a topic or
 // an access key, the line is that of the attribute that the error names, or else that of its name. It returns
-// "" for a flag or a default. If the attribute ends with a comma or a space, or is not a plain number
-// of seconds or bytes, the result says so.
+// "" for a flag or a default. If the attribute is not a plain number of seconds or bytes, the result says so.
 func (r *Resolver) Source(e *Error) string {
 	name := strings.ReplaceAll(e.Key, ".", "-")
 	setting := r.values[name]
@@ -30,9 +29,6 @@ func (r *Resolver) Source(e *Error) string {
 
 	// A block of text ends with a line break.
 	value := strings.TrimRight(valueOf(list, key), "\n")
-	if stray := human.Trailing(value); stray != "" && value != e.Value { // The error explains its own Value.
-		return setting.placeOf(key) + ", whose value ends with " + stray
-	}
 	if unit := unitOf(key.Value); unit != "" && slices.Contains(valid, key.Value) && !matches(`^[-+]?\d+$`, value) {
 		return setting.placeOf(key) + ", whose value must be a whole number of " + unit + ", without a unit"
 	}

@@ -10,8 +10,6 @@ import (
 
 	"github.com/alecthomas/kong"
 	"go.yaml.in/yaml/v3"
-
-	"sqsgate/internal/human"
 )
 
 // List is a list of strings: comma-separated in a flag or a variable, and optionally a sequence in
@@ -31,7 +29,7 @@ func (l *List) Decode(ctx *kong.DecodeContext) error {
 	for one := range strings.SplitSeq(all, ",") {
 		one = strings.TrimSpace(one)
 		if one == "" {
-			return human.ExplainTrailing(errors.New("the list has an empty item"), strings.TrimSpace(all))
+			return errors.New("the list has an empty item")
 		}
 		*l = append(*l, one)
 	}

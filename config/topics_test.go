@@ -82,7 +82,7 @@ func TestTopicsRejected(t *testing.T) {
 		policy("[a]"):                              `"FilterPolicy": want a single value`,
 		policy("{zip: [01234]}"):                   "01234 on line 1 is ambiguous",
 		policy("{a: [1], a: [2]}"):                 `key "a" already defined`,
-		policy("&loop {a: *loop}"):                 "contains itself",
+		policy("&loop {a: *loop}"):                 "an alias is inside",
 	} {
 		if _, _, err := parse(t, []string{"--config={file}"}, nil, file); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", file, err, want)

@@ -15,7 +15,6 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/api"
-	"sqsgate/internal/human"
 )
 
 // Error describes an invalid setting. It makes the process exit with status 2.
@@ -35,7 +34,7 @@ func (e *Error) Error() string {
 	if e.Key == keysPath {
 		shown = shownKeyID(e.Value)
 	}
-	return fmt.Sprintf("%s %q: %v", name, shown, explainUnexpanded(human.ExplainTrailing(e.Err, e.Value), shown))
+	return fmt.Sprintf("%s %q: %v", name, shown, e.Err)
 }
 
 // shownName returns the flag of a setting, or the YAML path of a file-only setting.

@@ -24,11 +24,12 @@ func checkFile(t *testing.T, settings string, flags ...string) (int, string) {
 
 func TestCheckEndsWithItsWarningsAndAVerdict(t *testing.T) {
 	const unread = " Not checked: conflicts with the stored queues, queue root and consumer.\n"
-	const tilde = "sqsgate: warning: --data-dir begins with ~, but sqsgate does not expand it to a home directory: it is used as written\n"
+	const strictRegion = "auth: {mode: none, strict_region: true}\n"
+	const warning = "sqsgate: warning: --auth-strict-region has no effect with auth.mode none\n"
 	for _, c := range []struct{ settings, flag, end string }{
 		{"", "--in-memory", "\n# OK: the settings and this machine passed the check, with no warnings.\n"},
-		{"data_dir: ~/x", "--offline", tilde + "# OK: the settings passed the check, with 1 warning." + unread},
-		{"data_dir: ~/x\naudit_log: $HOME/log", "--offline", "as written\n# OK: the settings passed the check, with 2 warnings." + unread},
+		{strictRegion, "--offline", warning + "# OK: the settings passed the check, with 1 warning." + unread},
+		{strictRegion + "cors: {origins: '*'}", "--offline", warning + "# OK: the settings passed the check, with 2 warnings." + unread},
 	} {
 		if status, output := checkFile(t, c.settings, c.flag); status != exitOK || !strings.HasSuffix(output, c.end) {
 			t.Errorf("%q: status %d, and the output does not end with %q:\n%s", c.settings, status, c.end, output)

@@ -23,7 +23,7 @@ func TestEndpointsWithoutAScheme(t *testing.T) {
 	}
 
 	_, err = flags.options("localhost:1,")
-	if err == nil || !strings.Contains(err.Error(), "ends with a comma") {
+	if err == nil || !strings.Contains(err.Error(), `""`) {
 		t.Errorf("a trailing comma gives %v", err)
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/sqs"
-	"sqsgate/internal/human"
 )
 
 // endpointFlag is the target of a load.
@@ -66,7 +65,7 @@ func (f *loadFlags) options(at string) (load.Options, error) {
 	for one := range strings.SplitSeq(at, ",") {
 		endpoint, err := sqs.ParseEndpoint(f.url(strings.TrimSpace(one)), f.AllowRemote)
 		if err != nil {
-			return load.Options{}, human.ExplainTrailing(err, strings.TrimSpace(at))
+			return load.Options{}, err
 		}
 		endpoints = append(endpoints, endpoint.WithTLS(clientTLS))
 	}

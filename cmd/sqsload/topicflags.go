@@ -10,6 +10,7 @@ import (
 	"sqsgate/cmd/sqsload/admin"
 	"sqsgate/cmd/sqsload/series"
 	"sqsgate/cmd/sqsload/topic"
+	"sqsgate/internal/textfile"
 	"sqsgate/internal/ydb"
 )
 
@@ -58,7 +59,7 @@ func (f *topicFlags) connect(ctx context.Context, remote bool, secure tlsFlags) 
 		if f.Password != "" {
 			return nil, errors.New("give either --ydb-password or --ydb-password-file")
 		}
-		raw, err := os.ReadFile(f.PasswordFile)
+		raw, err := textfile.Read(f.PasswordFile, textfile.MaxSecretBytes)
 		if err != nil {
 			return nil, fmt.Errorf("--ydb-password-file: %w", err)
 		}

@@ -7,14 +7,11 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"strings"
 	"time"
-)
 
-// maxFileBytes bounds a PEM file. The CA bundle of an operating system has about 250 KiB.
-const maxFileBytes = 4 << 20
+	"sqsgate/internal/textfile"
+)
 
 // Files are the paths of PEM files. An empty path is not read.
 type Files struct {
@@ -65,15 +62,7 @@ func readFile(part Part, path string) (string, error) {
 	if strings.Contains(path, "-----BEGIN") {
 		return "", &Error{Part: part, Err: errors.New("want the path of a file, not PEM text")}
 	}
-	file, err := os.Open(path)
-	if err != nil {
-		return "", &Error{part, path, err}
-	}
-	defer func() { _ = file.Close() }() // it was only read
-	raw, err := io.ReadAll(io.LimitReader(file, maxFileBytes+1))
-	if err == nil && len(raw) > maxFileBytes {
-		err = fmt.Errorf("the file is larger than %d MiB", maxFileBytes>>20)
-	}
+	raw, err := textfile.Read(path, textfile.MaxPEMBytes)
 	if err != nil {
 		return "", &Error{part, path, err}
 	}

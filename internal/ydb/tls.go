@@ -1,6 +1,7 @@
 package ydb
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"sqsgate/internal/human"
 	"sqsgate/internal/repeats"
+	"sqsgate/internal/textfile"
 )
 
 // tlsConfig reads the CA and certificate files.
@@ -34,7 +36,7 @@ func (o *Options) tlsConfig(secure bool) (*tls.Config, error) {
 		if path == "" {
 			continue
 		}
-		pem, err := os.ReadFile(path)
+		pem, err := textfile.Read(path, textfile.MaxPEMBytes)
 		if err != nil {
 			return nil, fmt.Errorf("reading the CA file: %w", err)
 		}
@@ -79,7 +81,7 @@ type clientCertificate struct {
 }
 
 func (c *clientCertificate) load() error {
-	pair, err := tls.LoadX509KeyPair(c.certFile, c.keyFile)
+	pair, err := c.readPair()
 	if err != nil {
 		return fmt.Errorf("client certificate %s with key %s: %w", c.certFile, c.keyFile, err)
 	}
@@ -88,6 +90,15 @@ func (c *clientCertificate) load() error {
 	}
 	c.last.Store(&pair)
 	return nil
+}
+
+func (c *clientCertificate) readPair() (tls.Certificate, error) {
+	cert, certErr := textfile.Read(c.certFile, textfile.MaxPEMBytes)
+	key, keyErr := textfile.Read(c.keyFile, textfile.MaxPEMBytes)
+	if err := cmp.Or(certErr, keyErr); err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
 }
 
 func (c *clientCertificate) get(*tls.CertificateRequestInfo) (*tls.Certificate, error) {

@@ -3,16 +3,13 @@ package ydb
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"os"
 	"strings"
 
 	"github.com/ydb-platform/ydb-go-sdk/v3/credentials"
-)
 
-// maxCredentialBytes bounds the files that hold a token or a key.
-const maxCredentialBytes = 1 << 20
+	"sqsgate/internal/textfile"
+)
 
 // tokenFile is the path of a file that holds a token. Orchestrators replace such files while the
 // process runs, so it is read at every refresh.
@@ -34,7 +31,7 @@ func isStream(path string) bool {
 
 // Token implements the SDK's credentials. The caller adds the file name to any error.
 func (f tokenFile) Token(context.Context) (string, error) {
-	raw, err := readCredentialFile(string(f))
+	raw, err := textfile.Read(string(f), textfile.MaxSecretBytes)
 	if err != nil {
 		return "", err
 	}
@@ -47,17 +44,4 @@ func (f tokenFile) Token(context.Context) (string, error) {
 		return "", errors.New("want a token on one line, not a key or other data")
 	}
 	return token, nil
-}
-
-func readCredentialFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = f.Close() }() // the file was only read, so a Close error loses nothing
-	raw, err := io.ReadAll(io.LimitReader(f, maxCredentialBytes+1))
-	if len(raw) > maxCredentialBytes {
-		return nil, fmt.Errorf("the file is larger than %d bytes", maxCredentialBytes)
-	}
-	return raw, err
 }

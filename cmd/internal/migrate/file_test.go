@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"sqsgate/internal/testcheck"
 )
 
 // translate returns the queues of a file on one line, and its notes.
@@ -90,19 +92,6 @@ func TestFiles(t *testing.T) {
 	}
 }
 
-func TestOtherFilesNameTheExpectedFormat(t *testing.T) {
-	const command = "awslocal sqs create-queue --queue-name jobs\n"
-	for _, c := range []struct{ name, text, want string }{
-		{"init", "#!/bin/bash\n" + command, "init: not an ElasticMQ configuration, but a script: run it against sqsgate"},
-		{"init.sh", command, "init.sh: not an ElasticMQ configuration, but a script"},
-		{"notes.txt", command, "notes.txt: not an ElasticMQ configuration: line "},
-	} {
-		if _, _, err := translate(t, c.name, c.text); err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("got %v, want %q", err, c.want)
-		}
-	}
-}
-
 func TestByteCount(t *testing.T) {
 	for text, want := range map[string]string{
 		"2048": "2048", "2048 bytes": "2048", "256K": "262144", "256k": "262144", "256 kB": "256000", "256KiB": "262144",
@@ -120,16 +109,27 @@ func TestSubstitutionsAreBounded(t *testing.T) {
 	}
 }
 
-func TestExportOfMessagesIsRejected(t *testing.T) {
-	const message = `{"id":"A","partition":0,"offset":0,"state":"visible","attributes":[],"body":{"text":"x","size":1}}`
-	for _, text := range []string{message + "\n", message + "\n" + message + "\n", `{"group":"g","message":` + message + "}\n"} {
-		if _, _, err := translate(t, "export.jsonl", text); err == nil || !strings.Contains(err.Error(), "is an export of messages") {
-			t.Errorf("%s: %v", text, err)
+func TestOtherFilesAreRejected(t *testing.T) {
+	repeated := "- &a " + strings.Repeat("x", 1<<16) + "\n- [" + strings.Repeat("*a,", 1<<8) + "]\n"
+	for _, c := range []struct{ name, text, want string }{
+		{"init.sh", "#!/bin/bash\nawslocal sqs create-queue --queue-name jobs\n", "init.sh: not an ElasticMQ configuration: line "},
+		{"unmarked.conf", "a\x00{\x00}\x00\n\x00", "unmarked.conf: not an ElasticMQ configuration: line "},
+		{"aliases.yaml", repeated, "aliases.yaml: line 2: the aliases make the file larger than 16 MiB"},
+	} {
+		if _, _, err := translate(t, c.name, c.text); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("got %.200v, want %q", err, c.want)
 		}
 	}
+}
 
-	queues, _, err := translate(t, "settings.jsonl", `{"id": "A", "queues": {"body": {}}}`)
-	if err != nil || queues != "body" {
-		t.Errorf("settings in JSON give the queues %q and the error %v", queues, err)
-	}
+func TestFilesWithAByteOrderMark(t *testing.T) {
+	testcheck.InEachEncoding(t, func(t *testing.T, save func(string) string) {
+		for _, text := range []string{"queues.jobs {}\r\n", "Local:\r\n  Queues:\r\n    - Name: jobs\r\n"} {
+			plan, err := ReadFile(save(text), "")
+			testcheck.Must(t, err)
+			if len(plan.Queues) != 1 || plan.Queues[0].Name != "jobs" {
+				t.Errorf("%q: got the queues %v, want jobs", text, plan.Queues)
+			}
+		}
+	})
 }

@@ -39,7 +39,7 @@ func (f *Flags) Validate() error {
 	f.To = human.HTTPURL(f.To, false)
 
 	if _, err := url.Parse(f.To); err != nil && f.Messages {
-		return fmt.Errorf("--to: %w", human.ExplainTrailing(err, f.To))
+		return fmt.Errorf("--to: %w", err)
 	}
 	if !f.IsEndpoint() && (f.Messages || f.Prefix != "") {
 		return errors.New("--messages and --prefix need the http:// or https:// URL of a running endpoint as the source")

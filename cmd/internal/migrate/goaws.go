@@ -12,6 +12,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/sns/declared"
+	"sqsgate/internal/yamlalias"
 )
 
 // goAWSEnvironment is one top-level section of a GoAWS file.
@@ -75,6 +76,9 @@ func readGoAWS(text, environment string) (*Plan, error) {
 	var document yaml.Node
 	err := yaml.Unmarshal([]byte(text), &document)
 	if err == nil && !document.IsZero() {
+		if err := yamlalias.Check(&document, maxFileBytes); err != nil {
+			return nil, err
+		}
 		plan.normalizeKeys(&document, 0)
 		err = document.Decode(&all)
 	}

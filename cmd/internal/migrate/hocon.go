@@ -72,6 +72,9 @@ type hoconParser struct {
 }
 
 func parseHOCON(text string) (root object, notes []string, err error) {
+	// HOCON counts U+FEFF as white space. ElasticMQ replaces invalid UTF-8, such as that of a comment in Latin-1.
+	text = strings.NewReplacer("\ufeff", " ", "\r\n", "\n", "\r", "\n").Replace(strings.ToValidUTF8(text, "\ufffd"))
+
 	p := &hoconParser{
 		file:      text,
 		reference: regexp.MustCompile(`^\$\{(\??)([^}\n]*)\}`),

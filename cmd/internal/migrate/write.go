@@ -7,8 +7,6 @@ import (
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
-
-	"sqsgate/internal/human"
 )
 
 // WriteYAML prints the plan as a file for --definitions or --config to out, and then its notes to notes.
@@ -22,7 +20,7 @@ func (p *Plan) WriteYAML(out, notes io.Writer) error {
 	if err := enc.Close(); err != nil {
 		return fmt.Errorf("encoding the configuration: %w", err)
 	}
-	if _, err := io.WriteString(out, escapeSpecialSpaces(file.String())); err != nil {
+	if _, err := io.WriteString(out, file.String()); err != nil {
 		return fmt.Errorf("writing the configuration: %w", err)
 	}
 	return p.WriteNotes(notes)
@@ -73,26 +71,12 @@ func sourceTexts(values map[string]string) map[sourceText]sourceText {
 }
 
 // MarshalYAML puts double quotes around text that would not be read back as the encoder writes it: a
-// block that starts with a tab or an empty line, the merge key, and the special spaces that the server
-// takes for a mistake in a file.
+// block that starts with a tab or an empty line, and the merge key.
 func (s sourceText) MarshalYAML() (any, error) {
 	text := string(s)
 	startsWithSpace := strings.IndexFunc(text, unicode.IsSpace) == 0
-	if startsWithSpace || text == "<<" || strings.ContainsFunc(text, human.IsSpecialSpace) {
+	if startsWithSpace || text == "<<" {
 		return &yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: text}, nil
 	}
 	return text, nil
-}
-
-// escapeSpecialSpaces relies on sourceText, which leaves such spaces only within double quotes.
-func escapeSpecialSpaces(file string) string {
-	var escaped strings.Builder
-	for _, r := range file {
-		if human.IsSpecialSpace(r) {
-			fmt.Fprintf(&escaped, `\u%04X`, r)
-		} else {
-			escaped.WriteRune(r)
-		}
-	}
-	return escaped.String()
 }

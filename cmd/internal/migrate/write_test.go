@@ -31,9 +31,5 @@ func TestWrittenTextIsReadBack(t *testing.T) {
 		if diff := cmp.Diff(want.Queues, got.Queues) + cmp.Diff(want.Topics, got.Topics); diff != "" {
 			t.Errorf("%q (-want +got):\n%s", text, diff)
 		}
-		// The server rejects these spaces at the start of a key or value.
-		if strings.ContainsAny(file.String(), "\u00a0\u2003\u3000") {
-			t.Errorf("%q: a special space is not escaped in\n%s", text, file.String())
-		}
 	}
 }

@@ -11,13 +11,12 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
 	"sqsgate/cmd/sqsload/series"
 	"sqsgate/cmd/sqsload/sqs"
-	"sqsgate/internal/human"
+	"sqsgate/internal/textfile"
 )
 
 const (
@@ -49,7 +48,7 @@ type Connection struct {
 func Connect(ctx context.Context, o Options) (*Connection, error) {
 	endpoint, err := sqs.ParseEndpoint(o.URL, o.AllowRemote)
 	if err != nil {
-		return nil, fmt.Errorf("--admin: %w", human.ExplainTrailing(err, o.URL))
+		return nil, fmt.Errorf("--admin: %w", err)
 	}
 	endpoint = endpoint.WithTLS(o.TLS)
 	c := &Connection{base: endpoint.String(), token: strings.TrimSpace(o.Token), client: &http.Client{
@@ -62,7 +61,7 @@ func Connect(ctx context.Context, o Options) (*Connection, error) {
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 	if o.TokenFile != "" {
-		raw, err := os.ReadFile(o.TokenFile)
+		raw, err := textfile.Read(o.TokenFile, textfile.MaxSecretBytes)
 		if err != nil {
 			return nil, fmt.Errorf("--admin-token-file: %w", err)
 		}

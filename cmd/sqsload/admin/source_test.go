@@ -165,7 +165,7 @@ func TestToken(t *testing.T) {
 		t.Errorf("without: %v", err)
 	}
 	file := filepath.Join(t.TempDir(), "token")
-	if err := os.WriteFile(file, []byte("secret\n"), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte("\ufeffsecret\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c, err := Connect(t.Context(), Options{URL: s.URL, TokenFile: file})

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"os"
+
+	"sqsgate/internal/textfile"
 )
 
 // maxReport is the size limit for reading a report. A long run's report has a few MiB.
@@ -27,9 +27,9 @@ func Read(path string) (*Run, error) {
 
 // ReadRuns reads the report of one run, or the list of runs that scale and ramp write. It returns at least one run.
 func ReadRuns(path string) (runs []*Run, list bool, err error) {
-	data, err := readFile(path)
+	data, err := textfile.Read(path, maxReport)
 	if err != nil {
-		return nil, false, err
+		return nil, false, fmt.Errorf("reading a report: %w", err)
 	}
 
 	var parts []json.RawMessage
@@ -46,21 +46,6 @@ func ReadRuns(path string) (runs []*Run, list bool, err error) {
 		runs = append(runs, r)
 	}
 	return runs, list, nil
-}
-
-func readFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, fmt.Errorf("reading a report: %w", err)
-	}
-	data, err := io.ReadAll(io.LimitReader(f, maxReport+1))
-	if err := errors.Join(err, f.Close()); err != nil {
-		return nil, fmt.Errorf("reading a report: %w", err)
-	}
-	if len(data) > maxReport {
-		return nil, fmt.Errorf("reading %s: more than %d MiB", path, maxReport>>20)
-	}
-	return data, nil
 }
 
 // ReadAll reads several reports.

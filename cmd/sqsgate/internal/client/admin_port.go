@@ -11,7 +11,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 	"sqsgate/gateway/admin"
 	"sqsgate/internal/certs"
 	"sqsgate/internal/human"
+	"sqsgate/internal/textfile"
 )
 
 const (
@@ -57,7 +57,7 @@ func (c *AdminPort) token() (string, error) {
 		token, err := config.AdminToken(c.AdminToken, c.AdminTokenFile)
 		return string(token), err
 	}
-	raw, err := os.ReadFile(c.TokenFile)
+	raw, err := textfile.Read(c.TokenFile, textfile.MaxSecretBytes)
 	if err != nil {
 		return "", fmt.Errorf("--token-file: %w", err)
 	}
@@ -69,7 +69,7 @@ func (c *AdminPort) token() (string, error) {
 func (c *AdminPort) Open(ctx context.Context, method, path string) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, method, c.URL()+path, http.NoBody)
 	if err != nil {
-		return nil, fmt.Errorf("--admin: %w", human.ExplainTrailing(err, c.Admin))
+		return nil, fmt.Errorf("--admin: %w", err)
 	}
 	token, err := c.token()
 	if err != nil {
