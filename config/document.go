@@ -27,8 +27,12 @@ func parseDocument(text []byte) (*yaml.Node, error) {
 		return nil, withoutAnchorName(err)
 	}
 
-	if err := dec.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
-		return nil, errors.New("more than one YAML document")
+	var second yaml.Node
+	switch err := dec.Decode(&second); {
+	case err == nil:
+		return nil, fmt.Errorf("line %d: more than one YAML document", second.Line)
+	case !errors.Is(err, io.EOF):
+		return nil, withoutAnchorName(err)
 	}
 	return doc, yamlalias.Check(doc, maxFileBytes)
 }

@@ -45,6 +45,8 @@ func TestFilesWithAByteOrderMark(t *testing.T) {
 func TestEveryYAMLFileIsChecked(t *testing.T) {
 	repeated := "- &a " + strings.Repeat("x", 1<<16) + "\n- [" + strings.Repeat("*a,", 1<<10) + "]\n"
 	for text, want := range map[string]string{
+		"a: 1\n---\nb: 2\n":      "line 2: more than one YAML document",
+		"a: 1\n---\n*HUSHHUSH\n": "the alias *HU... has no anchor",
 		repeated:                 "line 2: the aliases make the file larger than 64 MiB",
 		"a: &a\n  <<: *a\n":      "line 2: an alias is inside",
 		"a: *HUSHHUSH\n":         "the alias *HU... has no anchor",

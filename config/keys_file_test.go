@@ -39,12 +39,13 @@ func TestBadKeysFile(t *testing.T) {
 		"-----BEGIN PRIVATE KEY-----\nhush1\n-----END PRIVATE KEY-----\n": "not a keys file",
 		`{"id": "x", "private_key": "hush1"}`:                             `unknown key "id"`,
 		"\n...":                                                           "did not find expected node content",
+		"keys: []\n...\nkeys: []\n...":                                    "line 2: did not find expected <document start>",
 		"null":                                                            "want a mapping",
 		"keys:\n...":                                                      "keys: []",
-		"keys: []\n...\nkeys: []\n...":                                    "more than one",
-		"keys: [{access_key_id: A, secret:hush1}]\n...":                                     "line 1: unknown key",
-		"keys: [{access_key_id: A, secret: *hush1}]\n...":                                   "has no anchor",
-		"keys: [{access_key_id: A}]\n...":                                                   `key "A": needs a secret`,
+		"keys: []\n...\n---\nkeys: []\n...":                               "more than one",
+		"keys: [{access_key_id: A, secret:hush1}]\n...":                   "line 1: unknown key",
+		"keys: [{access_key_id: A, secret: *hush1}]\n...":                 "has no anchor",
+		"keys: [{access_key_id: A}]\n...":                                 `key "A": needs a secret`,
 		"keys: [{access_key_id: A, secret: hush1}, {access_key_id: A, secret: hush1}]\n...": "duplicate",
 	} {
 		if _, err := ParseKeysFile([]byte(file)); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush1") {

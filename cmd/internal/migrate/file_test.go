@@ -59,6 +59,7 @@ func TestFiles(t *testing.T) {
 		},
 		{"mixed.conf", region + `queues.a.deadLettersQueue { name = "b.fifo", maxReceiveCount = 2 }`, "r a", "must be another queue of the same type"},
 		{"no-queues.conf", region + "rest-sqs.enabled = true", "r", "has no queues"},
+		{"braces.conf", "{" + region + "queues.a {}} # the end\n", "r a", ""},
 		{"no-region.conf", "queues.a {}", "a", "instead of elasticmq"},
 		{"milliseconds.conf", region + "queues.a.defaultVisibilityTimeout = 30", "r a [VisibilityTimeout:0]", "is 30ms, which is rounded down"},
 		{"misspelled.conf", region + "queues.a.deadLetterQueue.name = b", "r a", `"deadLetterQueue" is left out: ElasticMQ has no such section`},
@@ -114,6 +115,7 @@ func TestOtherFilesAreRejected(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
 		{"init.sh", "#!/bin/bash\nawslocal sqs create-queue --queue-name jobs\n", "init.sh: not an ElasticMQ configuration: line "},
 		{"unmarked.conf", "a\x00{\x00}\x00\n\x00", "unmarked.conf: not an ElasticMQ configuration: line "},
+		{"messages.jsonl", "{\"id\": \"A\"}\n{\"id\": \"B\"}\n", "line 2: expected the end of the file"},
 		{"aliases.yaml", repeated, "aliases.yaml: line 2: the aliases make the file larger than 16 MiB"},
 	} {
 		if _, _, err := translate(t, c.name, c.text); err == nil || !strings.Contains(err.Error(), c.want) {

@@ -91,6 +91,11 @@ func parseHOCON(text string) (root object, notes []string, err error) {
 		if err := p.members(root, p.take("{"), nil); err != nil {
 			return nil, nil, err
 		}
+
+		p.skipBlank()
+		if p.rest != "" {
+			return nil, nil, p.errorf("expected the end of the file after the closing }")
+		}
 	}
 	if !reflect.DeepEqual(root, p.previous) {
 		p.notes = append(p.notes, "a substitution extends the text of its own key, or is nested too deep, and its value is wrong; write it out")
