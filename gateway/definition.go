@@ -29,6 +29,8 @@ func (s *Server) definitionOf(ctx context.Context, c *call, q *catalog.Queue) st
 		d.UnusedConsumer = s.opts.Catalog.AltersOnUse(ctx, q)
 	}
 	d.Others = s.consumersOfOthers(ctx, c, q)
+	d.DefaultConsumer = s.opts.DefaultConsumer
+	d.InMemory = s.opts.InMemory
 
 	text, _ := json.Marshal(d) // strings always encode
 	return string(text)
@@ -89,4 +91,13 @@ func (s *Server) usesOf(ctx context.Context, consumers []broker.TopicConsumer) [
 
 	_ = group.Wait() // useOf reports a failure as definition.Unknown.
 	return uses
+}
+
+// listScope returns the value of definition.ListHeader. It depends only on the access key, so that it reveals nothing
+// about the names of others. Only a key for all names covers the empty name.
+func listScope(covers func(name string) bool) string {
+	if covers("") {
+		return definition.ListAll
+	}
+	return definition.ListRestricted
 }

@@ -34,6 +34,8 @@ type call struct {
 	// the response is encoded.
 	received []consumer.Received
 	traffic  requestTraffic
+	// listScope is the value of the response header definition.ListHeader, or "" for none.
+	listScope string
 	// position is the catalog's position when the action began.
 	position int64
 	// unseen names the queue for which the action itself catches up with the catalog; see Server.mayUseSoFar.

@@ -3,6 +3,8 @@ package gateway
 import (
 	"net/http"
 	"time"
+
+	"sqsgate/internal/definition"
 )
 
 const (
@@ -75,6 +77,9 @@ func (s *Server) respond(x *exchange, body []byte, size int) error {
 		return errOverload
 	}
 	defer done()
+	if x.call.listScope != "" {
+		x.Header().Set(definition.ListHeader, x.call.listScope)
+	}
 	s.write(x, http.StatusOK, body)
 	if undelivered == nil {
 		return nil

@@ -3,6 +3,20 @@ package definition
 // Attribute is the read-only queue attribute whose value is a Queue in JSON.
 const Attribute = "YdbDefinition"
 
+// WrittenAttribute is the read-only queue attribute that counts the messages ever written to the queue's topic,
+// including deleted ones. It omits the partitions that YDB has removed.
+const WrittenAttribute = "YdbWrittenMessages"
+
+// ListHeader is the response header of ListQueues and ListTopics that has the value ListAll or ListRestricted.
+const ListHeader = "X-Sqsgate-List"
+
+const (
+	// ListAll means that the caller may see every name.
+	ListAll = "all"
+	// ListRestricted means that the caller's access key covers only some names. It does not say whether others exist.
+	ListRestricted = "restricted"
+)
+
 // Queue is what the effective attributes of a queue do not show.
 type Queue struct {
 	// Attributes are those that were set. They include no defaults.
@@ -18,6 +32,11 @@ type Queue struct {
 	Use Use `json:"use,omitempty"`
 	// Others are the consumers that other applications have on the queue's topic. Release 0.9 leaves it nil.
 	Others *Consumers `json:"other_consumers,omitempty"`
+	// DefaultConsumer is the server's consumer for names without one, so q@DefaultConsumer is another name of the
+	// queue q. Release 0.18 and earlier leave it empty.
+	DefaultConsumer string `json:"default_consumer,omitempty"`
+	// InMemory means that the server loses all messages when it stops.
+	InMemory bool `json:"in_memory,omitempty"`
 }
 
 // Use says whether a consumer is used as a queue.

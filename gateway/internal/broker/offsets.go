@@ -63,3 +63,14 @@ func consumerOffsets(shard *Queue, described []forward.Offsets) (own []consumer.
 	}
 	return own
 }
+
+// Written returns how many messages have been written to the partitions of a queue's topic. It does not load the queue.
+func (b *Broker) Written(ctx context.Context, q *Queue) (written int64, err error) {
+	err = b.withOffsets(ctx, q, func(described []forward.Offsets) error {
+		for _, p := range described {
+			written += p.End
+		}
+		return nil
+	})
+	return written, err
+}
