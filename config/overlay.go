@@ -2,6 +2,7 @@ package config
 
 import (
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -78,4 +79,44 @@ func overlayMapping(own, saved *yaml.Node, combine func(key string, own, saved *
 		}
 	}
 	return &merged
+}
+
+// respellSubscriptions changes the saved topics, so that they name each subscribed queue as the own topics do. A name may
+// end in the default consumer, and a subscription for each spelling would deliver every message twice.
+func respellSubscriptions(ownTopics, savedTopics *yaml.Node, defaultConsumer string) {
+	savedByName := make(map[string]*yaml.Node)
+	for _, topic := range savedTopics.Content {
+		_, name := entryOf(topic, "name")
+		savedByName[name.Value] = topic
+	}
+
+	for _, topic := range ownTopics.Content {
+		_, name := entryOf(topic, "name")
+		if savedByName[name.Value] == nil {
+			continue
+		}
+
+		own := subscribedQueues(topic)
+		saved := subscribedQueues(savedByName[name.Value])
+		for queue := range own {
+			other, isLong := strings.CutSuffix(queue, "@"+defaultConsumer)
+			if !isLong {
+				other += "@" + defaultConsumer
+			}
+			if saved[queue] == nil && saved[other] != nil && own[other] == nil {
+				saved[other].Value = queue
+			}
+		}
+	}
+}
+
+// subscribedQueues returns the nodes with the queue names of a topic's subscriptions, by name.
+func subscribedQueues(topic *yaml.Node) map[string]*yaml.Node {
+	queues := make(map[string]*yaml.Node)
+	_, subscriptions := entryOf(topic, "subscriptions")
+	for _, subscription := range subscriptions.Content {
+		_, queue := entryOf(subscription, "queue")
+		queues[queue.Value] = queue
+	}
+	return queues
 }
