@@ -9,6 +9,8 @@ import (
 // exportCommand is the part of import that only reads a server's configuration.
 type exportCommand struct {
 	URL string `arg:"" help:"URL of the server's SQS port. If it requires an access key, set the usual AWS variables."`
+
+	Partial bool `help:"Succeed even if the access key may not read all queues, topics and their settings."`
 }
 
 // Validate is called by the command line parser. It rejects a file, which sqsimport would convert.
@@ -25,4 +27,10 @@ func (c *exportCommand) Validate() error {
 }
 
 // Run prints the configuration, and its notes on standard error.
-func (c *exportCommand) Run() error { return execImporter([]string{c.URL}) }
+func (c *exportCommand) Run() error {
+	args := []string{c.URL}
+	if c.Partial {
+		args = append(args, "--partial")
+	}
+	return execImporter(args)
+}

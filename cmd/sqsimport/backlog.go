@@ -60,6 +60,13 @@ func (b *backlog) split(batch []types.Message, fifo bool) (due, late []types.Mes
 	return due, late
 }
 
+// remaining returns how many of the counted messages have not been received.
+func (b *backlog) remaining() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.left
+}
+
 // advance records that due messages have been finished.
 func (b *backlog) advance() {
 	b.mu.Lock()

@@ -40,7 +40,7 @@ func TestMoveStopsAfterAFailedCheck(t *testing.T) {
 
 			plan := new(migrate.Plan)
 			plan.Add("q", nil, nil)
-			wantError(t, moveAll(t.Context(), plan, ends["source"], ends["target"], io.Discard), c.want)
+			wantError(t, moveAll(t.Context(), plan, ends["source"], ends["target"], false, io.Discard), c.want)
 		}
 	}
 
@@ -64,7 +64,7 @@ func TestMoveStopsIfAKnownSqsgateRejectsTheCheck(t *testing.T) {
 
 	plan := new(migrate.Plan)
 	plan.Add("q", nil, nil)
-	wantError(t, moveAll(t.Context(), plan, source, target, io.Discard), "did not say whether it is a sqsgate")
+	wantError(t, moveAll(t.Context(), plan, source, target, false, io.Discard), "did not say whether it is a sqsgate")
 
 	to.wantBodies("q", "")
 	from.wantBodies("q", "m1")

@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway/api"
+	"sqsgate/internal/definition"
 )
 
 // errUnmovable marks a queue whose messages would not arrive as they are, or not only in that queue.
@@ -42,7 +43,7 @@ func (m *move) checkMovable(ctx context.Context, out io.Writer) error {
 // checkUnshared returns errUnmovable if a queue's topic has other queues. role names the endpoint in messages.
 func (e *endpoint) checkUnshared(ctx context.Context, name, role string, out io.Writer) error {
 	topic, _ := api.SplitName(name)
-	listed, err := e.listQueues(ctx, topic)
+	listed, _, err := e.listQueues(ctx, topic)
 	if isDenial(err) {
 		// A move does not require this right, and a line that cannot be written must not stop it.
 		_, _ = fmt.Fprintf(out, "note: queue %q: the %s denies ListQueues, so other queues of its topic are not detected\n", name, role)
@@ -95,4 +96,31 @@ func (e *endpoint) isEmpty(ctx context.Context, name string) bool {
 
 	counts := []string{attributes[api.AttrVisible], attributes[api.AttrNotVisible], attributes[api.AttrDelayed]}
 	return slices.Equal(counts, []string{"0", "0", "0"})
+}
+
+var errInMemory = errors.New("nothing was moved, because the target keeps its data in memory, and would lose the messages when it stops; " +
+	"start it without --in-memory, or add --allow-in-memory")
+
+// checkDurable returns errInMemory if the target says that it keeps its data in memory. Any of its queues can say so.
+func (e *endpoint) checkDurable(ctx context.Context) error {
+	if e.kind != sqsgateWithShards {
+		return nil
+	}
+
+	var defined *definition.Queue
+	var err error
+	for _, name := range e.names() {
+		if defined, err = e.reportedDefinition(ctx, e.urls[name]); !isDenial(err) { // A queue's policy may deny it.
+			break
+		}
+	}
+
+	switch {
+	case isUnknownAttribute(err):
+	case err != nil:
+		return fmt.Errorf("nothing was moved, because the target did not say whether it keeps its data in memory: %w", err)
+	case defined.InMemory:
+		return errInMemory
+	}
+	return nil
 }

@@ -171,6 +171,6 @@ func TestReceiveOnlyQueueIsNoTarget(t *testing.T) {
 	target := newEndpoint(aws.Config{Credentials: placeholderCredentials()}, to.url)
 	target.urls[name] = aws.String(to.url + "/" + name)
 
-	m := &move{name: name, fifo: true, source: target, target: target}
+	m := &move{name: name, fifo: true, migration: &migration{source: target, target: target}}
 	wantError(t, m.checkMovable(t.Context(), io.Discard), "the target's queue only receives")
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"slices"
 	"time"
 
 	"sqsgate/internal/retry"
@@ -15,6 +15,8 @@ const (
 	countsLag = time.Minute
 	// countsInterval is the pause between two checks of the counts.
 	countsInterval = 2 * time.Second
+	// maxChecks bounds the checks of a queue's counts, although each may find more messages.
+	maxChecks = 100
 )
 
 // errStillCounted means that a queue returns no more messages, but that its counts are not 0.
@@ -38,33 +40,48 @@ func (m *move) confirm(ctx context.Context) error {
 	return m.restoreCount()
 }
 
-// confirmAll repeats confirm for up to countsLag. The queues share that wait, so that it does not grow with their number.
-func confirmAll(ctx context.Context, moves []*move, out io.Writer) error {
-	for _, m := range moves { // A line that cannot be written must not stop the move.
-		_, _ = fmt.Fprintf(out, "%s: waiting up to %.0f s for the source's counts to reach 0\n", m.name, countsLag.Seconds())
+// recheck drains the queue again if it counts visible messages, because empty receives do not prove that there are none.
+// It then returns the result of confirm.
+func (m *move) recheck(ctx context.Context) error {
+	visible, _, _, err := m.source.counts(ctx, m.name)
+	if err == nil && visible > 0 {
+		err = m.drain(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return m.confirm(ctx)
+}
+
+// confirmAll ends the moves whose queues are still counted. It repeats recheck until countsLag has passed without a moved
+// message. The queues share that wait, so that it does not grow with their number.
+func confirmAll(ctx context.Context, moves []*move) {
+	hasEnded := func(m *move) bool { return !errors.Is(m.err, errStillCounted) }
+	waiting := slices.DeleteFunc(slices.Clone(moves), hasEnded)
+	for _, m := range waiting {
+		m.progress.printf("%s: waiting up to %.0f s for the source's counts to reach 0", m.name, countsLag.Seconds())
 	}
 
-	var errs []error
 	deadline := time.Now().Add(countsLag)
-	for len(moves) > 0 {
-		mayLag := time.Now().Before(deadline)
-		var waiting []*move
-		for _, m := range moves {
-			err := withoutInterruption(m.confirm(ctx))
-			if mayLag && errors.Is(err, errStillCounted) {
-				waiting = append(waiting, m)
-			} else if err != nil {
-				errs = append(errs, fmt.Errorf("queue %s: %w", m.name, err))
-			}
+	for checks := 1; len(waiting) > 0; checks++ {
+		mayLag := time.Now().Before(deadline) && checks < maxChecks
+		before := movedBy(moves)
+		sideBySide(ctx, waiting, func(m *move) { m.record(ctx, m.recheck(ctx)) })
+		if movedBy(moves) > before {
+			deadline = time.Now().Add(countsLag)
 		}
-		moves = waiting
 
-		if len(moves) > 0 {
-			retry.Wait(ctx, countsInterval, nil)
-		}
-		if ctx.Err() != nil {
-			return errors.Join(append(errs, errInterrupted)...)
+		waiting = slices.DeleteFunc(waiting, hasEnded)
+		if len(waiting) == 0 || !mayLag || !retry.Wait(ctx, countsInterval, nil) {
+			break
 		}
 	}
-	return errors.Join(errs...)
+	sideBySide(context.WithoutCancel(ctx), waiting, func(m *move) { m.end(ctx) })
+}
+
+func movedBy(moves []*move) (sum int64) {
+	for _, m := range moves {
+		sum += m.moved.Load()
+	}
+	return sum
 }

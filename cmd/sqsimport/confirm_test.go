@@ -43,7 +43,7 @@ func TestCountsGetAMinuteToSettle(t *testing.T) {
 		"short lag":     {lag: 10 * time.Second, interrupt: time.Hour, took: 10 * time.Second, restored: 3},
 		"longest lag":   {lag: time.Minute, interrupt: time.Hour, took: time.Minute, restored: 3},
 		"messages stay": {lag: time.Hour, interrupt: time.Hour, took: time.Minute, err: errStillCounted},
-		"interrupted":   {lag: time.Minute, interrupt: 5 * time.Second, took: 5 * time.Second, err: errInterrupted},
+		"interrupted":   {lag: time.Minute, interrupt: 5 * time.Second, took: 5 * time.Second, err: errStillCounted},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
@@ -57,12 +57,14 @@ func TestCountsGetAMinuteToSettle(t *testing.T) {
 			for _, count := range []string{api.AttrVisible, api.AttrNotVisible, api.AttrDelayed} {
 				client := sqs.New(sqs.Options{BaseEndpoint: new("http://127.0.0.1"), HTTPClient: laggingCount{count, start.Add(c.lag)}})
 				source := &endpoint{Client: client, urls: map[string]*string{"q": new("q")}}
-				moves = append(moves, &move{name: "q", source: source, restoreCount: restore})
+				all := &migration{source: source, progress: newProgress(io.Discard)}
+				moves = append(moves, &move{migration: all, name: "q", backlog: new(backlog), restoreCount: restore, err: errStillCounted})
 			}
 			ctx, interrupt := context.WithCancel(t.Context())
 			defer time.AfterFunc(c.interrupt, interrupt).Stop()
 
-			err := confirmAll(ctx, moves, io.Discard)
+			confirmAll(ctx, moves)
+			err := errors.Join(moves[0].err, moves[1].err, moves[2].err)
 			if took := time.Since(start); !errors.Is(err, c.err) || took != c.took || restored != c.restored {
 				t.Errorf("%s: got %v after %v, with %d counts restored; want %+v", name, err, took, restored, c)
 			}

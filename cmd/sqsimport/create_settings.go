@@ -69,7 +69,7 @@ func explainRetention(rejection error, attributes map[string]string) error {
 
 // noteShorterRetention compares the periods of a queue at the target with those at the source. The target may have
 // had the queue before, and the period of the source's topic may be a default or have been raised in YDB.
-func (e *endpoint) noteShorterRetention(ctx context.Context, q *migrate.Queue, notes *migrate.Notes) {
+func (e *endpoint) noteShorterRetention(ctx context.Context, q *migrate.Queue, queueURL *string, notes *migrate.Notes) {
 	atSource := q.Attributes
 	if q.Saved != nil {
 		atSource = q.Saved.Effective
@@ -81,7 +81,7 @@ func (e *endpoint) noteShorterRetention(ctx context.Context, q *migrate.Queue, n
 			continue
 		}
 
-		atTarget, _ := e.namedAttributes(ctx, e.urls[q.Name], name) // Other servers do not have both attributes.
+		atTarget, _ := e.namedAttributes(ctx, queueURL, name) // Other servers do not have both attributes.
 		if after := api.QueueInt(atTarget, name); after > 0 && after < before {
 			notes.Notef("queue %q: its %s is %d at the target, but %d at the source; raise it if you need that period", q.Name, name, after, before)
 		}

@@ -24,7 +24,7 @@ const (
 // detectKind recognizes a sqsgate by the attributes that it knows. Other servers ignore or reject their names, each in its
 // own way. An outage is an error, because the import would lose attributes without a note.
 func (e *endpoint) detectKind(ctx context.Context, queueURL string) (serverKind, error) {
-	if _, region := parseAmazon(*e.Options().BaseEndpoint); region != "" {
+	if e.isAmazon() {
 		return otherServer, nil
 	}
 
@@ -38,7 +38,8 @@ func (e *endpoint) detectKind(ctx context.Context, queueURL string) (serverKind,
 		}
 	}
 
-	if isTransient(err) || isOutage(err) || isMissingQueue(err) {
+	sqsgateHasFailed := e.listScope != "" && !isUnknownAttribute(err)
+	if isTransient(err) || isOutage(err) || isMissingQueue(err) || sqsgateHasFailed {
 		return otherServer, err
 	}
 	return otherServer, nil

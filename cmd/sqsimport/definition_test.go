@@ -64,7 +64,7 @@ func (s *server) describeAll() map[string]values {
 	ctx := s.t.Context()
 	all := make(map[string]values)
 
-	urls, err := s.listQueues(ctx, "")
+	urls, _, err := s.listQueues(ctx, "")
 	testcheck.Must(s.t, err)
 	for _, queueURL := range urls {
 		attributes, err := s.namedAttributes(ctx, &queueURL, append(api.QueueAttributeNames(), api.AttrArn, definition.Attribute)...)
@@ -311,7 +311,7 @@ func TestMoveCreatesQueuesWithTheExtensionsThatTheTargetKnows(t *testing.T) {
 	var notes strings.Builder
 	to = newServer(t, "")
 	testcheck.Must(t, to.without("Ydb").createQueues(t.Context(), plan, &notes))
-	wantSame(t, "the queue of another server", to.describeAll()[signedARN+"jobs"][definition.Attribute], `{"attributes":{"DelaySeconds":"5"},"other_consumers":{}}`)
+	wantSame(t, "the queue of another server", to.describeAll()[signedARN+"jobs"][definition.Attribute], `{"attributes":{"DelaySeconds":"5"},"other_consumers":{},"default_consumer":"ydb-sqs-consumer"}`)
 	wantNotes(t, notes.String(), "its Ydb attributes are left out at the target")
 }
 

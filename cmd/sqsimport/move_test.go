@@ -44,7 +44,11 @@ func newServer(t *testing.T, region string) *server {
 
 func newServerOn(t *testing.T, region string, backend gateway.BackendOptions) *server {
 	t.Helper()
-	o := gateway.Options{Region: region}
+	return newServerWith(t, gateway.Options{Region: region}, backend)
+}
+
+func newServerWith(t *testing.T, o gateway.Options, backend gateway.BackendOptions) *server {
+	t.Helper()
 	testcheck.Must(t, o.Connect(backend))
 	front, err := gateway.New(o)
 	testcheck.Must(t, err)

@@ -13,18 +13,25 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns/types"
 
 	"sqsgate/cmd/internal/migrate"
+	"sqsgate/internal/definition"
 )
 
 // maxListed bounds a list of topics or subscriptions, and its pages.
 const maxListed = 100_000
 
+// maxListAttempts keeps the retries of ListTopics within requestTimeout. A server without SNS may respond with status
+// 500, and a timeout would look like an outage.
+const maxListAttempts = 3
+
 // topicReader adds the SNS topics of a source to a plan that has its queues.
 //
-// What the source rejects gets a note, because emulators lack some actions and credentials lack some
-// permissions. Any other failure is an error, because another run could read what is missing.
+// What the source rejects gets a note, because emulators lack some actions. If the source has the action, as after a
+// denial, the plan also records that something was not read. Any other failure is an error.
 type topicReader struct {
 	client *sns.Client
 	plan   *migrate.Plan
+	// hasAllActions is the result of endpoint.hasAllActions.
+	hasAllActions bool
 }
 
 // snsClient returns a client for the SNS API that belongs to the endpoint, with the same credentials.
@@ -39,36 +46,28 @@ func (e *endpoint) snsClient() *sns.Client {
 	})
 }
 
-// snsAddress returns the address of SNS for that of SQS. Amazon has a host for each service, and
-// other servers have one for both.
-func snsAddress(address string) string {
-	u, region := parseAmazon(address)
-	if region == "" {
-		return address
-	}
-	return u.Scheme + "://sns" + strings.TrimPrefix(u.Host, "sqs")
-}
-
 // read adds the topics whose names start with prefix.
 func (r topicReader) read(ctx context.Context, prefix string) error {
-	served := false
+	served, restricted := false, false
 	topics, err := listAll(func(token *string) ([]types.Topic, *string, error) {
 		// Where SNS is unreachable, retries would delay the import of the queues by minutes.
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
-		page, err := r.client.ListTopics(ctx, &sns.ListTopicsInput{NextToken: token})
+		page, err := r.client.ListTopics(ctx, &sns.ListTopicsInput{NextToken: token}, func(o *sns.Options) {
+			o.RetryMaxAttempts = min(o.RetryMaxAttempts, maxListAttempts)
+		})
 		if err != nil {
 			return nil, nil, err
 		}
 		served = true
+		restricted = restricted || listScopeOf(page.ResultMetadata) == definition.ListRestricted
 		return page.Topics, page.NextToken, nil
 	})
 	temporary := isTransient(err) || (r.plan.FromSqsgate && isOutage(err))
 	if err != nil && !served && !temporary && ctx.Err() == nil {
-		// Servers without SNS fail in many ways, including status 500.
 		note := r.plan.Notef
-		if isDenial(err) {
-			note = r.plan.Lossf
+		if isUnread(err, r.hasAllActions) {
+			note = r.plan.Unreadf
 		}
 		note("SNS topics are not imported, because the source does not list them: %.400q", reasonOf(err))
 		return nil
@@ -76,6 +75,10 @@ func (r topicReader) read(ctx context.Context, prefix string) error {
 	if err != nil {
 		return err
 	}
+	if restricted {
+		r.plan.Unreadf("the access key is restricted to certain SNS topics, so any others are left out")
+	}
+
 	skipped := 0
 	for _, topic := range topics {
 		arn := aws.ToString(topic.TopicArn)
@@ -176,7 +179,13 @@ func (r topicReader) noteRejection(err error, arn, effect string) error {
 	if !rejected || isTransient(err) {
 		return err
 	}
-	r.plan.Lossf("topic %.300q: %s: %.400q", migrate.TopicName(arn), effect, reasonOf(err))
+
+	// A topic or subscription may have been deleted, and Amazon lists one that awaits its confirmation without a valid ARN.
+	note := r.plan.Lossf
+	if isUnread(err, r.hasAllActions) && !hasCode(err, "NotFound", "ResourceNotFound", "InvalidParameter") {
+		note = r.plan.Unreadf
+	}
+	note("topic %.300q: %s: %.400q", migrate.TopicName(arn), effect, reasonOf(err))
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 type Notes struct {
 	remarks []string
 	losses  []string
+	unread  bool
 }
 
 // Notef adds a note. Text from a server or a file must be quoted in it.
@@ -23,6 +24,22 @@ func (n *Notes) Notef(format string, args ...any) {
 func (n *Notes) Lossf(format string, args ...any) {
 	n.losses = append(n.losses, fmt.Sprintf(format, args...))
 }
+
+// Unreadf adds a loss whose cause is that the source could not be read. Other credentials or another run could avoid it.
+func (n *Notes) Unreadf(format string, args ...any) {
+	n.Lossf(format, args...)
+	n.unread = true
+}
+
+// Append adds the notes of other.
+func (n *Notes) Append(other *Notes) {
+	n.remarks = append(n.remarks, other.remarks...)
+	n.losses = append(n.losses, other.losses...)
+	n.unread = n.unread || other.unread
+}
+
+// HasUnread reports whether Unreadf has been called.
+func (n *Notes) HasUnread() bool { return n.unread }
 
 // WriteNotes prints the notes. The losses and their count come last, where they are seen.
 func (n *Notes) WriteNotes(out io.Writer) error {

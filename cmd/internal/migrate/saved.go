@@ -20,6 +20,10 @@ type SavedQueue struct {
 
 // AddSaved adds a queue of another sqsgate with the attributes that were set.
 func (p *Plan) AddSaved(source SavedQueue) {
+	if source.Definition != nil && source.Definition.DefaultConsumer != "" {
+		p.defaultSuffix = "@" + source.Definition.DefaultConsumer
+	}
+
 	q := p.admit(source.Name, source.Effective)
 	if q == nil {
 		return
@@ -79,10 +83,31 @@ func (p *Plan) checkScope(q *Queue, used string) {
 	p.Notef("queue %q: its DeduplicationScope is saved as %s instead of %s, because the source uses that", q.Name, used, reported)
 }
 
+// savedName returns the name under which another sqsgate lists the queue of an ARN.
+func (p *Plan) savedName(arn string) string {
+	return strings.TrimSuffix(nameOfARN(arn), p.defaultSuffix)
+}
+
+// mayNameDefaultConsumer reports whether an ARN may be another name of an imported queue, as far as a source shows that
+// does not report its default consumer.
+func (p *Plan) mayNameDefaultConsumer(arn string) bool {
+	topic, consumer := api.SplitName(nameOfARN(arn))
+	return p.FromSqsgate && p.defaultSuffix == "" && consumer != "" && p.Find(topic) != nil
+}
+
+// missingf adds the loss of something that names the ARN of a queue that the plan lacks.
+func (p *Plan) missingf(arn, format string, args ...any) {
+	if p.mayNameDefaultConsumer(arn) {
+		p.Unreadf(format+"; if the name ends in the source's default consumer, add this to the file without that ending", args...)
+		return
+	}
+	p.Lossf(format, args...)
+}
+
 // savedARN returns an ARN from a redrive policy of another sqsgate. A declaration accepts any region, and another spelling
-// would change the policy at the source. So the ARN stays, unless it names a database or a former account.
+// would change the policy at the source. So the ARN stays, unless it names a database, a former account or the default consumer.
 func (p *Plan) savedARN(arn string) string {
-	name := nameOfARN(arn)
+	name := p.savedName(arn)
 	anyAccount := strings.HasPrefix(arn, "yrn:") && strings.HasSuffix(arn, ":"+name)
 	if anyAccount || strings.HasSuffix(arn, ":"+p.sourceAccount+":"+name) {
 		return arn

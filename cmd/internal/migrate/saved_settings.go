@@ -105,6 +105,9 @@ func (p *Plan) reconcileYdbTopic(name, path string, attributes map[string]string
 		switch set := attributes[key]; {
 		case set == "" || set == effective[key]:
 		case key == api.AttrTopicRetention && own: // The gateway gives its topic the longest period that is needed.
+		case effective != nil && effective[api.AttrMinActivePartitions] == "":
+			delete(attributes, key)
+			p.Unreadf("topic %q: %s = %s is left out: the source cannot report the current settings of its YdbTopic", name, key, set)
 		default:
 			delete(attributes, key)
 			p.Notef("topic %q: %s = %s is left out: its YdbTopic has other users, who may have changed the value", name, key, set)

@@ -28,7 +28,7 @@ func (p *Plan) translateSubscription(topic string, source Subscription) (declare
 	}
 	queue := p.findSource(source.Endpoint)
 	if queue == nil {
-		p.Lossf("topic %q: the subscription of %.300q is left out: %s", topic, source.Endpoint, p.whyMissing(source.Endpoint))
+		p.missingf(source.Endpoint, "topic %q: the subscription of %.300q is left out: %s", topic, source.Endpoint, p.whyMissing(source.Endpoint))
 		return declared.Subscription{}, false
 	}
 	s := declared.Subscription{Queue: queue.Name, Attributes: map[string]string{}}
@@ -66,7 +66,7 @@ func (p *Plan) setSubscriptionRedrive(topic string, s declared.Subscription, pol
 	arn := sns.DeadLetterARN(map[string]string{sns.AttrRedrivePolicy: policy})
 	target := p.findSource(arn)
 	if target == nil {
-		p.Lossf("topic %q: the redrive policy of queue %q's subscription is left out: its dead-letter queue is %.300q, and %s",
+		p.missingf(arn, "topic %q: the redrive policy of queue %q's subscription is left out: its dead-letter queue is %.300q, and %s",
 			topic, s.Queue, arn, p.whyMissing(arn))
 		return
 	}
@@ -96,7 +96,7 @@ func (p *Plan) findSource(address string) *Queue {
 		return p.Find(address[strings.LastIndexByte(address, '/')+1:])
 	}
 	if p.FromSqsgate { // It has one region and one account, under any name.
-		return p.Find(nameOfARN(address))
+		return p.Find(p.savedName(address))
 	}
 	fields := strings.Split(address, ":")
 	if len(fields) != 6 || !p.isSourceRegion(fields[3]) || fields[4] != p.sourceAccount {
@@ -127,8 +127,13 @@ func (p *Plan) acceptedSubscriptions(topic string, all []declared.Subscription) 
 	var accepted []declared.Subscription
 	subscribed := make(map[string]bool)
 	for _, s := range all {
+		queue := p.Find(s.Queue)
+		if subscribed[s.Queue] { // A sqsgate can have a subscription for each name of a queue, with different filters.
+			s.Queue += p.defaultSuffix
+		}
+
 		switch err := s.Check(topic); {
-		case p.Find(s.Queue) == nil:
+		case queue == nil:
 			p.Lossf("topic %q: the subscription of queue %q is left out: the queue is not valid", topic, s.Queue)
 		case err != nil:
 			p.Lossf("topic %q: the subscription of queue %q is left out: %.400q", topic, s.Queue, err.Error())
