@@ -72,6 +72,7 @@ func storeWirings() []wiring {
 		{flags: "--in-memory", otherwise: "--data-dir=$DIR/other", want: fields{
 			"store.store.opts.MemoryBytes":   1 << 30,
 			"adminServer.Handler.opts.Reset": present,
+			"server.opts.InMemory":           true,
 		}},
 		{flags: "--in-memory-bytes=65MiB", want: fields{"store.store.opts.MemoryBytes": 65 << 20}},
 		{flags: "--allow-reset --data-dir=$DIR/reset", key: "allow-reset", otherwise: "--data-dir=$DIR/other", want: fields{"adminServer.Handler.opts.Reset": present}},

@@ -108,7 +108,7 @@ func ruleOf(name string) (attrRule, bool) {
 		return attrRule{kind: attrJSON}, true
 	case AttrVisible, AttrNotVisible, AttrDelayed, AttrCreated, AttrModified, AttrArn:
 		return attrRule{kind: attrComputed}, true
-	case definition.Attribute:
+	case definition.Attribute, definition.WrittenAttribute:
 		return attrRule{kind: attrComputed, onRequest: true}, true
 	case AttrMinActivePartitions, AttrMaxActivePartitions:
 		return attrRule{kind: attrInt, min: 1, max: 10000, onRequest: true}, true

@@ -20,10 +20,14 @@ type Flags struct {
 	Prefix      string `placeholder:"TEXT" help:"Import only the endpoint's queues and topics whose names start with this text."`
 	FromRegion  string `placeholder:"REGION" help:"Region of the source's queues and topics. Default: the one in an AWS URL, the AWS configuration, or us-east-1."`
 	FromProfile string `placeholder:"NAME" help:"AWS profile with the source's credentials. Default: the usual AWS variables and files."`
+	Partial     bool   `help:"Succeed even if the credentials may not read all of the source's queues, topics and their settings."`
 
 	Messages  bool   `help:"Create the endpoint's queues at --to and move their messages there. Each message is deleted at the source once it is stored."`
 	To        string `placeholder:"URL" default:"http://127.0.0.1:9324" help:"SQS endpoint that receives the messages. Default: ${default}."`
 	ToProfile string `placeholder:"NAME" help:"AWS profile with the credentials for --to. Default: none, for a server without authentication."`
+
+	AllowReordering bool `help:"Move messages into a FIFO queue that has had other messages, although the order of its groups may then be wrong."`
+	AllowInMemory   bool `help:"Move messages to a server that runs with --in-memory, and so loses them when it stops."`
 }
 
 // IsEndpoint reports whether the source is a running endpoint rather than a file.
