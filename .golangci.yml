@@ -55,8 +55,6 @@ linters:
       - {linters: [forbidigo], text: 'time\.Now', path-except: 'consumer/lease/|partition/(map|hash)\.go'}
       # Tests hold tables and golden data in globals, dial without a context, and share helpers with one caller.
       - {linters: [gochecknoglobals, noctx, unparam], path: '_test\.go|gateway/internal/teststack/'}
-      # The gateway still honors this deprecated option. staticcheck reports that only if the module's path has a dot.
-      - {linters: [staticcheck], text: 'SA1019: .*/gateway/catalog\.Options\)\.Upgraded '}
 formatters:
   enable: [gci, gofumpt]
   settings:
