@@ -13,15 +13,17 @@ import (
 // maxMaxReceives is the largest maxReceiveCount of a redrive policy.
 const maxMaxReceives = 1000
 
-// prepareDeadLetterQueue creates the dead-letter queue of the named queue, with the same attributes,
-// and returns the redrive policy that points to it.
-func (r *run) prepareDeadLetterQueue(conn *sqs.Conn, name string, attributes map[string]string) (policy string, err error) {
-	if base, fifo := strings.CutSuffix(name, ".fifo"); fifo {
-		name = base + "-dlq.fifo"
-	} else {
-		name += "-dlq"
+// deadLetterName returns the name of a queue's dead-letter queue.
+func deadLetterName(queue string) string {
+	if base, fifo := strings.CutSuffix(queue, ".fifo"); fifo {
+		return base + "-dlq.fifo"
 	}
-	queue, err := conn.CreateQueue(name, attributes)
+	return queue + "-dlq"
+}
+
+// prepareDeadLetterQueue creates a dead-letter queue, and returns the redrive policy that points to it.
+func (r *run) prepareDeadLetterQueue(conn *sqs.Conn, name string, attributes map[string]string) (policy string, err error) {
+	queue, err := r.openQueue(conn, name, attributes)
 	if err != nil {
 		return "", err
 	}
@@ -68,27 +70,24 @@ func (w *worker) takeDeadLetters() {
 		return
 	}
 	w.responded(callDeadLetter, now)
+
+	var due []time.Time
+	w.identify(func(n parsedBody, ours bool) {
+		if ours {
+			w.run.ledger.DeadLettered(n.id, now)
+			due = append(due, n.due)
+		}
+	})
 	if len(w.incoming) == 0 {
 		return
 	}
-	var due []time.Time
-	w.names = w.names[:0]
-	for _, m := range w.incoming {
-		id := untracked
-		if n, ours := w.run.read(m); ours {
-			w.run.ledger.DeadLettered(n.id, now)
-			due = append(due, n.due)
-			id = n.id
-		}
-		w.names = append(w.names, id)
-	}
+
 	w.meter.delivered(callDeadLetter, due, now)
 	rejected, err := w.conn.DeleteBatch(w.queue(), w.incoming)
 	if err != nil {
 		w.failed(callDeadLetter, err, time.Now())
 		return
 	}
-	w.countForeign(rejected)
 	for _, r := range rejected {
 		w.meter.failed(callDeadLetter, r.Code, time.Now())
 	}

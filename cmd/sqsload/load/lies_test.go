@@ -166,7 +166,7 @@ func TestOmittedChecksAreNamed(t *testing.T) {
 		want    string
 	}{
 		{Options{Scenario: Life, Fail: 0.999, Visibility: 61 * time.Second}, "Redelivery was not checked for 4 of"},
-		{Options{Scenario: Life, Fail: 0.999, Queue: "existing"}, "Redelivery was not checked for 4 of"},
+		{Options{Scenario: Life, Fail: 0.999, Queue: "existing", AllowUntagged: true}, "Redelivery was not checked for 4 of"},
 		{Options{Scenario: Life, FIFO: true}, "Order was not checked"},
 		{Options{Scenario: Mixed, TopicWriters: 3}, "no topic reader ran"},
 		{Options{Scenario: Mixed, TopicReaders: 1}, "no topic writer ran"},

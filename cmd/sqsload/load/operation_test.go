@@ -256,18 +256,6 @@ func TestDeliveriesAfterTheLoad(t *testing.T) {
 	}
 }
 
-func TestForeignMessages(t *testing.T) {
-	server := &fake{messages: []*stored{{body: "real order 1"}, {body: "real order 2"}, {body: "real order 3"}}}
-	r := runOn(t, server, Options{Scenario: Life, Rate: 1, Connections: 1})
-
-	if v := r.Verdict(); !v.Flawed || !strings.Contains(v.String(), "deleted 3 messages of other applications") {
-		t.Errorf("the verdict is:\n%s", v)
-	}
-	if events := r.Series.Events; len(events) != 1 || events[0] != (series.Event{At: 0.01, Label: foreignWarning}) {
-		t.Errorf("events: %+v", events)
-	}
-}
-
 // Processing stops at the end of the load, which must not make the last cycles look faster.
 func TestLastCyclesIncludeTheirWork(t *testing.T) {
 	r := runOn(t, &fake{}, Options{Scenario: Life, Rate: 2, Work: 3 * time.Second})
@@ -314,7 +302,7 @@ func TestVerdictShowsTheCourse(t *testing.T) {
 	}
 	growth := Options{Rate: 10, Duration: 20 * s, Source: func(string) series.Source { return &splitting{} }}
 	v = runOn(t, grows.server(), growth).Verdict()
-	if want := "The rate held from second 6, for the last 14 s, with 2 partitions. The queue grew from 1 to 2 partitions."; !v.Missed || v.Held != want {
+	if want := "The rate held from second 6, for the last 14 s. The queue grew from 1 to 2 partitions."; !v.Missed || v.Held != want {
 		t.Errorf("want a miss and %q:\n%s", want, v)
 	}
 }

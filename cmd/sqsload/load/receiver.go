@@ -2,15 +2,11 @@ package load
 
 import (
 	"bytes"
-	"slices"
 	"time"
 
 	"sqsgate/cmd/sqsload/ledger"
 	"sqsgate/cmd/sqsload/sqs"
 )
-
-// foreignWarning is the event at the first message that the run did not send.
-const foreignWarning = "warning: deleting other applications' messages; press Ctrl-C to stop"
 
 // take receives up to n messages, deletes them and returns how many it deleted.
 func (w *worker) take(due time.Time, n int) (deleted int) {
@@ -28,6 +24,10 @@ func (w *worker) receive(due time.Time, n int, wait time.Duration) (deleted int)
 	w.got = 0
 	w.surplus = 0
 	w.idlePause = 0
+	if w.run.foreign.found.Load() {
+		return 0
+	}
+
 	var err error
 	w.incoming, err = w.conn.Receive(w.queue(), n, wait, w.incoming[:0])
 	responded := time.Now()
@@ -47,7 +47,7 @@ func (w *worker) receive(due time.Time, n int, wait time.Duration) (deleted int)
 	w.emptyReceives = 0
 	w.owed -= w.got
 	w.record(asked, responded)
-	if !w.process() {
+	if len(w.incoming) == 0 || !w.process() {
 		return 0
 	}
 	w.fail()
@@ -64,9 +64,9 @@ func (w *worker) record(asked, responded time.Time) {
 	w.ids = w.ids[:0]
 	w.due[0] = w.due[0][:0]
 	w.due[1] = w.due[1][:0]
-	for _, m := range w.incoming {
+	w.identify(func(n parsedBody, ours bool) {
 		id := untracked
-		if n, ours := w.run.read(m); ours {
+		if ours {
 			id = n.id
 			w.ids = append(w.ids, id)
 			if o.Rate > 0 && !w.run.ledger.Awaits(id) {
@@ -79,7 +79,7 @@ func (w *worker) record(asked, responded time.Time) {
 			w.due[class] = append(w.due[class], n.due)
 		}
 		w.names = append(w.names, id)
-	}
+	})
 	w.run.ledger.Received(w.ids, asked, responded)
 	if o.Scenario == HotKey {
 		w.meter.delivered(callColdDelivery, w.due[0], responded)
@@ -88,7 +88,7 @@ func (w *worker) record(asked, responded time.Time) {
 	w.meter.delivered(callDelivery, append(w.due[0], w.due[1]...), responded)
 }
 
-// read identifies a message. It reports foreign and corrupt messages to the ledger.
+// read identifies a message. It reports other senders' messages and corrupt ones to the ledger.
 func (r *run) read(m sqs.Incoming) (parsedBody, bool) {
 	body, err := original(m)
 	n, ours := r.bodies.parse(body)
@@ -98,7 +98,6 @@ func (r *run) read(m sqs.Incoming) (parsedBody, bool) {
 	switch {
 	case err != nil || !ours || !r.ledger.Knows(n.id):
 		r.ledger.Foreign()
-		r.warnForeign.Do(func() { r.series.Note(foreignWarning, time.Now()) })
 		return n, false
 	case !n.whole:
 		r.ledger.Corrupt(n.id)
@@ -192,7 +191,6 @@ func (w *worker) delete(single bool) (deleted int) {
 		w.failed(callDelete, err, end)
 		return 0
 	}
-	w.countForeign(rejected)
 	w.meter.countEntries(len(w.incoming), len(rejected))
 	for _, r := range rejected {
 		w.meter.failed(callDelete, r.Code, end)
@@ -202,15 +200,6 @@ func (w *worker) delete(single bool) (deleted int) {
 	deleted = len(w.incoming) - len(rejected)
 	w.meter.done(callDelete, start, end, deleted)
 	return deleted
-}
-
-// countForeign counts the messages of other applications that a delete of w.names has removed.
-func (w *worker) countForeign(rejected []sqs.Refusal) {
-	for i, id := range w.names {
-		if id == untracked && !slices.ContainsFunc(rejected, func(r sqs.Refusal) bool { return r.Index == i }) {
-			w.run.foreignDeleted.Add(1)
-		}
-	}
 }
 
 func (r *run) deleted(ids []ledger.ID, at time.Time) {

@@ -78,7 +78,7 @@ func parameter(name, value string) any {
 		return json.Number(value)
 	case "attribute-names":
 		return []string{value}
-	case "attributes":
+	case "attributes", "tags":
 		if strings.HasPrefix(value, "{") {
 			return json.RawMessage(value)
 		}

@@ -3,17 +3,15 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
-	"strings"
 
 	"github.com/charmbracelet/x/term"
+	"github.com/dustin/go-humanize/english"
 
 	"sqsgate/cmd/sqsload/live"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/report"
-	"sqsgate/cmd/sqsload/series"
 )
 
 // Streams are the outputs of a command.
@@ -35,18 +33,13 @@ func (f ViewFlags) Load(ctx context.Context, s *Streams, o load.Options) (*repor
 
 // LoadOnPartitions is Load for a command that compares partition counts. The progress output names the current count.
 func (f ViewFlags) LoadOnPartitions(ctx context.Context, s *Streams, o load.Options) (*report.Run, error) {
-	prefix := fmt.Sprintf("%d partitions: ", o.Partitions)
-	if o.Partitions == 1 {
-		prefix = "1 partition: "
-	}
-	return f.loadWithPrefix(ctx, s, o, prefix)
+	return f.loadWithPrefix(ctx, s, o, english.Plural(o.Partitions, "partition", "")+": ")
 }
 
 // loadWithPrefix is Load with a prefix for each progress line, or for the title of the live view.
 func (f ViewFlags) loadWithPrefix(ctx context.Context, s *Streams, o load.Options, prefix string) (*report.Run, error) {
 	switch out := Terminal(s.Out); {
 	case f.Quiet:
-		o.Watch = printWarnings(s.Live)
 	case f.Plain || out == nil:
 		o.Watch = live.Plain(prefixWriter{out: s.Live, prefix: prefix})
 	default:
@@ -67,19 +60,6 @@ type prefixWriter struct {
 func (w prefixWriter) Write(line []byte) (int, error) {
 	n, err := io.WriteString(w.out, w.prefix+string(line))
 	return max(0, n-len(w.prefix)), err
-}
-
-// printWarnings prints the events that are warnings, and no progress.
-func printWarnings(out io.Writer) func(series.Snapshot) {
-	seen := 0
-	return func(s series.Snapshot) {
-		for _, e := range s.Events[seen:] {
-			if strings.HasPrefix(e.Label, "warning: ") {
-				_, _ = fmt.Fprintln(out, e.Label) // The report repeats the warning.
-			}
-		}
-		seen = len(s.Events)
-	}
 }
 
 // Terminal returns out if it is a terminal that can show the live view, and otherwise nil.
