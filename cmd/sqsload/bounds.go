@@ -105,6 +105,7 @@ func (b bounds) judge(r *report.Run) {
 	result.Passed = len(result.Missed) == 0 && failure == nil && r.Cut == ""
 	if o := r.Operations; o != nil && o.Target > 0 {
 		result.Held = course.Held(r.Series, r.Seconds, o.Target)
+		result.Advice = grownAdvice(r, result.Held)
 	}
 	r.Result = result
 

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"sqsgate/cmd/sqsload/internal/course"
 )
 
@@ -17,19 +19,12 @@ func (r *Run) held() string {
 
 	text := fmt.Sprintf("The rate held from second %.0f, for the last %.0f s", h.From, h.Seconds)
 	switch {
+	case h.Final > h.Initial:
+		return fmt.Sprintf("%s. The queue grew from %d to %d partitions.", text, h.Initial, h.Final)
 	case h.Partitions == 0:
 		return text + "."
-	case h.Final > h.Initial:
-		return fmt.Sprintf("%s, with %s. The queue grew from %d to %d partitions.", text, partitions(h.Partitions), h.Initial, h.Final)
 	}
-	return fmt.Sprintf("%s, with %s.", text, partitions(h.Partitions))
-}
-
-func partitions(n int) string {
-	if n == 1 {
-		return "1 partition"
-	}
-	return fmt.Sprintf("%d partitions", n)
+	return fmt.Sprintf("%s, with %s.", text, english.Plural(h.Partitions, "partition", ""))
 }
 
 // pauses returns a sentence on the pauses of the server, if it had any.

@@ -10,4 +10,5 @@ type Result struct {
 
 	P99BoundMS float64      `json:"p99_bound_ms,omitempty"`
 	Held       *course.Hold `json:"held,omitempty"`
+	Advice     []string     `json:"advice,omitempty"` // lines on how to create a queue that need not grow for the load
 }

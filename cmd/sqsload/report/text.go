@@ -27,7 +27,7 @@ func (r *Run) Text(w io.Writer) error {
 	}
 
 	v := r.Verdict()
-	for _, line := range []string{v.Rate, v.Held, v.Latency, v.Late} {
+	for _, line := range slices.Concat([]string{v.Rate, v.Held}, v.Advice, []string{v.Latency, v.Late}) {
 		if line != "" {
 			fmt.Fprintln(&b, line)
 		}

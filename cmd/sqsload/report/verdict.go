@@ -26,6 +26,7 @@ type Verdict struct {
 	Missed  bool     // the target rate was not reached
 	Flawed  bool     // the rate or the latency bound was missed, deliveries were late, an operation did not complete, or other applications lost messages
 	Details []string // sentences on the limits, the operations and other applications' messages
+	Advice  []string // as in Result
 
 	Checks    string   // the faults that the run looked for, such as "lost, duplicated or corrupt"; empty if it does not receive
 	Unchecked []string // sentences on the checks that the run could not make
@@ -65,6 +66,10 @@ func (r *Run) Verdict() Verdict {
 	v.Flawed = v.Flawed || slow || v.Late != ""
 	if v.Flawed && o != nil && o.Target > 0 {
 		v.Held = r.held()
+	}
+
+	if r.Result != nil {
+		v.Advice = r.Result.Advice
 	}
 
 	if r.ForeignDeleted > 0 {

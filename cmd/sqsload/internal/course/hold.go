@@ -19,7 +19,8 @@ type Hold struct {
 
 	// The active partitions, or 0 without partition statistics.
 	Initial    int `json:"partitions_initial,omitempty"` // at the start of the run
-	Partitions int `json:"partitions,omitempty"`         // when the rate began to hold
+	First      int `json:"-"`                            // when the rate began to hold
+	Partitions int `json:"partitions,omitempty"`         // the last count that held the rate for MinHoldSeconds; 0 if none lasted so long
 	Final      int `json:"partitions_final,omitempty"`   // at the end of the load
 }
 
@@ -34,7 +35,8 @@ func Held(s *series.Series, seconds, target float64) *Hold {
 	first, last := points[0], points[len(points)-1]
 	h := &Hold{
 		From: first.From, Seconds: last.To - first.From,
-		Initial: initialPartitions(s), Partitions: first.ActivePartitions(), Final: last.ActivePartitions(),
+		Initial: initialPartitions(s), First: first.ActivePartitions(), Final: last.ActivePartitions(),
+		Partitions: settledPartitions(points),
 	}
 	if h.Seconds < MinHoldSeconds || !keptUp(points, target*h.Seconds) {
 		return nil
@@ -80,6 +82,21 @@ func keptUp(points []series.Point, due float64) bool {
 
 // operations counts the scheduled operations whose first request ended in an interval.
 func operations(p series.Point) float64 { return float64(p.Calls["response time"].Calls) }
+
+// settledPartitions returns the last number of active partitions that lasted for MinHoldSeconds, or 0. A count that
+// lasted for a few seconds between splits proves nothing, because new partitions accept a burst.
+func settledPartitions(points []series.Point) (settled int) {
+	since := points[0]
+	for _, p := range points {
+		if p.ActivePartitions() != since.ActivePartitions() {
+			since = p
+		}
+		if p.To-since.From >= MinHoldSeconds {
+			settled = p.ActivePartitions()
+		}
+	}
+	return settled
+}
 
 // initialPartitions counts the active partitions in the first interval that has statistics.
 func initialPartitions(s *series.Series) int {

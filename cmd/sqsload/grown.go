@@ -1,0 +1,55 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+
+	"sqsgate/cmd/sqsload/internal/course"
+	"sqsgate/cmd/sqsload/page"
+	"sqsgate/cmd/sqsload/report"
+)
+
+// grownAdvice returns sentences on how to create a queue that carries a load from its start, if the run's queue had to
+// grow for that load. held may be nil.
+func grownAdvice(r *report.Run, held *course.Hold) []string {
+	if held == nil || held.Final <= held.Initial || offered(r) == 0 {
+		return nil
+	}
+	if r.Instance != 0 {
+		return nil // Only the merged report has the whole load.
+	}
+	if held.Partitions == 0 {
+		return []string{"The queue was still splitting. Run for longer to learn how many partitions it needs."}
+	}
+
+	// A new queue's shards have equal numbers of partitions.
+	shards := max(r.Shards, 1)
+	settled := (held.Partitions + shards - 1) / shards * shards
+
+	sized := *r
+	sized.Partitions = settled
+	sized.Rate = r.Target()
+	d := newDemand([]*report.Run{&sized})
+
+	// A server that does not enforce the write speed holds the rate with too few partitions.
+	counts := append([]int{settled}, d.others...)
+	i := slices.IndexFunc(counts, func(n int) bool { return n >= settled && d.utilization(n) <= tightShare })
+	if i < 0 {
+		return []string{d.advice()}
+	}
+	sized.Partitions = counts[i]
+
+	var s page.Scale
+	recommend(&s, d, &sized)
+	if r.WriteSpeed > 0 {
+		s.Attributes += fmt.Sprintf(",YdbPartitionWriteSpeedBytes=%d", r.WriteSpeed)
+	}
+
+	name := "NAME"
+	if r.FIFO {
+		name += ".fifo"
+	}
+	return append(s.Findings,
+		fmt.Sprintf("To carry this load from the start, create the queue with %d partitions:", sized.Partitions),
+		fmt.Sprintf("aws sqs create-queue --queue-name %s --attributes %s", name, s.Attributes))
+}
