@@ -4,13 +4,15 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"charm.land/lipgloss/v2"
 	"github.com/charmbracelet/x/ansi"
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
@@ -174,7 +176,7 @@ func (b *board) partitions(room int) []string {
 		all += s.Written
 		highest = max(highest, s.Written)
 	}
-	out := []string{"", b.faint.Render(plural(len(active), "partition"))}
+	out := []string{"", b.faint.Render(english.Plural(len(active), "partition", ""))}
 	for i, s := range active {
 		if i == room-3 && len(active) > room-2 {
 			return append(out, b.faint.Render(fmt.Sprintf("and %d more", len(active)-i)))
@@ -212,22 +214,9 @@ func sparks(values []float64) string {
 	return out.String()
 }
 
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprint(n, " ", noun, "s")
-}
-
 func clock(seconds float64) string {
 	return (time.Duration(seconds+.5) * time.Second).String()
 }
 
 // grouped formats a number with thousands separators.
-func grouped(v float64) string {
-	s := strconv.FormatFloat(v, 'f', 0, 64)
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
+func grouped(v float64) string { return humanize.Comma(int64(math.RoundToEven(v))) }

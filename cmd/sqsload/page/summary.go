@@ -1,8 +1,9 @@
 package page
 
 import (
-	"fmt"
 	"slices"
+
+	"github.com/dustin/go-humanize/english"
 
 	"sqsgate/cmd/sqsload/report"
 )
@@ -51,9 +52,4 @@ func countLabel(r *report.Run) string {
 	return partitionCount(r.Partitions)
 }
 
-func partitionCount(n int) string {
-	if n == 1 {
-		return "1 partition"
-	}
-	return fmt.Sprintf("%d partitions", n)
-}
+func partitionCount(n int) string { return english.Plural(n, "partition", "") }

@@ -1,10 +1,11 @@
 package report
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/google/renameio/v2"
 )
 
 // Writable checks that a report can be written to path, so that a bad path fails
@@ -16,31 +17,23 @@ func Writable(path string) error {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		return fmt.Errorf("writing the report: %s is a directory", path)
 	}
-	f, err := temporary(path)
+
+	f, err := renameio.NewPendingFile(path, renameio.WithTempDir(filepath.Dir(path)))
 	if err != nil {
-		return err
+		return fmt.Errorf("writing the report: %w", err)
 	}
-	return errors.Join(f.Close(), os.Remove(f.Name()))
+	return f.Cleanup()
 }
 
 // WriteFile replaces the file atomically, so that readers never see a partial report.
-func WriteFile(path string, data []byte) error {
+func WriteFile(path string, data []byte) (err error) {
 	if special(path) {
-		if err := os.WriteFile(path, data, 0o644); err != nil {
-			return fmt.Errorf("writing the report: %w", err)
-		}
-		return nil
-	}
-	f, err := temporary(path)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	if err = errors.Join(err, f.Chmod(0o644), f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
+		err = os.WriteFile(path, data, 0o644)
+	} else {
+		err = renameio.WriteFile(path, data, 0o644, renameio.WithTempDir(filepath.Dir(path)))
 	}
 	if err != nil {
-		return fmt.Errorf("writing the report: %w", errors.Join(err, os.Remove(f.Name())))
+		return fmt.Errorf("writing the report: %w", err)
 	}
 	return nil
 }
@@ -49,12 +42,4 @@ func WriteFile(path string, data []byte) error {
 func special(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && !info.Mode().IsRegular() && !info.IsDir()
-}
-
-func temporary(path string) (*os.File, error) {
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-")
-	if err != nil {
-		return nil, fmt.Errorf("writing the report: %w", err)
-	}
-	return f, nil
 }
