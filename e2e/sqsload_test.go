@@ -23,24 +23,24 @@ import (
 func TestLoad(t *testing.T) {
 	load := buildTool(t, "sqsload")
 	scenarios := map[string][]string{
-		"send":            {"--scenario=send"},
-		"send-batch":      {"--scenario=send-batch"},
-		"life":            {"--scenario=life"},
-		"life-batch":      {"--scenario=life-batch", "--partitions=3"},
-		"paced":           {"--scenario=life", "--rate=50"},
-		"drain":           {"--scenario=drain", "--messages=2000"},
-		"backlog":         {"--scenario=backlog", "--messages=1000"},
-		"failing":         {"--scenario=life-batch", "--fail=0.05", "--visibility=1s"},
-		"dead letters":    {"--scenario=life-batch", "--fail=0.2", "--visibility=1s", "--max-receives=1"},
-		"fifo skewed":     {"--scenario=life-batch", "--fifo", "--groups=20", "--skew=1.5"},
-		"fifo life":       {"--scenario=life", "--fifo", "--groups=5"},
-		"fifo life-batch": {"--scenario=life-batch", "--fifo", "--groups=20"},
-		"sizes, queues":   {"--scenario=life-batch", "--body=100B..64KiB", "--queues=3"},
-		"working":         {"--scenario=life-batch", "--work=1200ms", "--visibility=1s", "--wait=2s"},
-		"hotkey":          {"--scenario=hotkey", "--groups=20"},
-		"mixed":           {"--scenario=mixed", "--topic-codecs=raw,gzip,zstd", "--topic-writers=3", "--topic-readers=3", "--topic-consumers=2"},
-		"fifo mixed":      {"--scenario=mixed", "--fifo", "--groups=20", "--topic-codecs=gzip,raw"},
-		"fifo drain":      {"--scenario=drain", "--messages=500", "--fifo", "--groups=20"},
+		"send":             {"--scenario=send"},
+		"send-batch":       {"--scenario=send-batch"},
+		"cycle":            {"--scenario=cycle"},
+		"cycle-batch":      {"--scenario=cycle-batch", "--partitions=3"},
+		"paced":            {"--scenario=cycle", "--rate=50"},
+		"drain":            {"--scenario=drain", "--messages=2000"},
+		"backlog":          {"--scenario=backlog", "--messages=1000"},
+		"failing":          {"--scenario=cycle-batch", "--fail=0.05", "--visibility=1s"},
+		"dead letters":     {"--scenario=cycle-batch", "--fail=0.2", "--visibility=1s", "--max-receives=1"},
+		"fifo skewed":      {"--scenario=cycle-batch", "--fifo", "--groups=20", "--skew=1.5"},
+		"fifo cycle":       {"--scenario=cycle", "--fifo", "--groups=5"},
+		"fifo cycle-batch": {"--scenario=cycle-batch", "--fifo", "--groups=20"},
+		"sizes, queues":    {"--scenario=cycle-batch", "--body=100B..64KiB", "--queues=3"},
+		"working":          {"--scenario=cycle-batch", "--work=1200ms", "--visibility=1s", "--wait=2s"},
+		"hotkey":           {"--scenario=hotkey", "--groups=20"},
+		"mixed":            {"--scenario=mixed", "--topic-codecs=raw,gzip,zstd", "--topic-writers=3", "--topic-readers=3", "--topic-consumers=2"},
+		"fifo mixed":       {"--scenario=mixed", "--fifo", "--groups=20", "--topic-codecs=gzip,raw"},
+		"fifo drain":       {"--scenario=drain", "--messages=500", "--fifo", "--groups=20"},
 	}
 	eachDeployment(t, func(t *testing.T, d *Deployment) {
 		for name, flags := range scenarios {
@@ -89,7 +89,7 @@ func shareLoad(t *testing.T, d *Deployment, load string) {
 	for i, file := range files {
 		all.Go(func() {
 			out, err := exec.CommandContext(t.Context(), load, "run", "--endpoint="+d.Endpoints(), "--quiet", "--report="+file, "--connections=4",
-				"--warmup=0s", "--duration=2s", "--scenario=life-batch", "--fifo", "--visibility=1s", seed, fmt.Sprintf("--instance=%d/2", i+1)).CombinedOutput()
+				"--warmup=0s", "--duration=2s", "--scenario=cycle-batch", "--fifo", "--visibility=1s", seed, fmt.Sprintf("--instance=%d/2", i+1)).CombinedOutput()
 			if err != nil {
 				t.Errorf("instance %d: %v\n%s", i+1, err, out)
 			}
@@ -108,7 +108,7 @@ func compareLoads(t *testing.T, d *Deployment, load string) {
 	at := strings.Split(d.Endpoints(), ",")[0]
 	for want, args := range map[string][]string{
 		"sustained: ": {"ramp", "--endpoint=" + at, "--partitions=1,2", "--from=20", "--steps=2", "--p99=10s", "--errors=0.5"},
-		"partitions":  {"scale", "--endpoint=" + at, "--partitions=1,2", "--scenario=life-batch"},
+		"partitions":  {"scale", "--endpoint=" + at, "--partitions=1,2", "--scenario=cycle-batch"},
 		"b / a":       {"compare", "--endpoint=a=" + at, "--endpoint=b=" + at, "--rounds=1"},
 	} {
 		args = append(args, "--connections=8", "--warmup=100ms", "--duration=1s", "--plain")

@@ -33,8 +33,6 @@ const scenarioHelp = `Scenarios:
 
 Before YDB 26.3, the Topic API writers of mixed can crash a YDB node during a split; see docs/ydb.md#versions.
 
-The names life and life-batch are aliases of cycle and cycle-batch. JSON reports use the aliases.
-
 `
 
 // Help returns the details and examples for --help.

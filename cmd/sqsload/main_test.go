@@ -28,7 +28,7 @@ func TestUsage(t *testing.T) {
 		"compare --endpoint=a=http://127.0.0.1:1 --endpoint=a=http://127.0.0.1:2": "both sides are called",
 		"compare --endpoint=a=http://127.0.0.1:1 --endpoint=b=ftp://x":            "want http://host:port",
 		"bench": "missing flags: --server=BINARY",
-		"bench --server=/bin/false --only=cycle,sned":                   `unknown benchmark "sned"; want cycle, cycle-batch, send, `,
+		"bench --server=/bin/false --only=cycle,sned":                   `unknown benchmark "sned"; want send, ydb, send-batch, cycle, cycle-batch, `,
 		"bench --server=/bin/false --only=quota/x":                      `no workload of quota begins with "x"; want redeliveries, `,
 		"bench --server=/bin/false --only=send/x":                       `unknown benchmark "send/x"`,
 		"run --endpoint=http://127.0.0.1:1 --instance=3/2":              "want I/N",

@@ -10,7 +10,7 @@ import (
 
 func TestScenarioNames(t *testing.T) {
 	for name, want := range map[string]load.Scenario{
-		"cycle": "life", "life": "life", "cycle-batch": "life-batch", "life-batch": "life-batch", "send": "send",
+		"cycle": "life", "cycle-batch": "life-batch", "send": "send",
 	} {
 		var line commandLine
 		parser := kong.Must(&line)

@@ -22,9 +22,9 @@ type Single struct {
 // Name returns a name of the row that suits a file.
 func (s *Single) Name() string {
 	if s.InMemory {
-		return "single-" + s.Scenario + "-memory"
+		return "single-" + ShownName(s.Scenario) + "-memory"
 	}
-	return "single-" + s.Scenario + "-disk"
+	return "single-" + ShownName(s.Scenario) + "-disk"
 }
 
 // Add adds a run and the measurement of the machine that preceded it.

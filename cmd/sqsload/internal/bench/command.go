@@ -27,7 +27,7 @@ type Command struct {
 	Warmup   time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before each measurement."`
 	Repeat   int           `group:"load" default:"3" help:"Number of runs of each benchmark. The tables show the median run."`
 	Messages int           `group:"load" default:"1000000" help:"Backlog size for the memory benchmark, which follows the send and cycle benchmarks; 0 skips it."`
-	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle (or life), cycle-batch (or life-batch), ydb (those four with a separate topic server), single, round-trips, distance, sns, sns-filters, shards, quota, backlogs. quota/PREFIX and backlogs/PREFIX select the workloads whose names begin with PREFIX."`
+	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle, cycle-batch, ydb (those four with a separate topic server), single, round-trips, distance, sns, sns-filters, shards, quota, backlogs. quota/PREFIX and backlogs/PREFIX select the workloads whose names begin with PREFIX."`
 	Profiles string        `group:"output" type:"path" placeholder:"DIR" help:"Write the server's CPU and heap profiles to this directory. They come from an extra run that does not count."`
 
 	BacklogScale float64 `group:"load" default:"1" help:"Factor for the sizes of the backlogs in the backlogs benchmark, from 0.01 to 100."`
@@ -70,7 +70,7 @@ type benchmark struct {
 // right after it ran with the embedded server, because the machine's speed varies.
 func (c *Command) benchmarks() (all []benchmark) {
 	for _, aim := range aims() {
-		all = append(all, benchmark{aim.Scenario, func(ctx context.Context, s *cli.Streams, b *report.Bench) error {
+		all = append(all, benchmark{report.ShownName(aim.Scenario), func(ctx context.Context, s *cli.Streams, b *report.Bench) error {
 			return c.embeddedThroughput(ctx, s, aim, b)
 		}})
 		all = append(all, benchmark{"ydb", func(ctx context.Context, s *cli.Streams, b *report.Bench) error {
@@ -110,8 +110,8 @@ func (c *Command) checkOnly() error {
 			}
 			continue
 		}
-		if !slices.Contains(names, string(cli.CanonicalScenario(only))) {
-			return cli.Usage(fmt.Errorf("--only: unknown benchmark %q; want cycle, cycle-batch, %s", only, strings.Join(names, ", ")))
+		if !slices.Contains(names, only) {
+			return cli.Usage(fmt.Errorf("--only: unknown benchmark %q; want %s", only, strings.Join(names, ", ")))
 		}
 	}
 	return nil
@@ -173,7 +173,7 @@ func (c *Command) measure(ctx context.Context, s *cli.Streams, all []benchmark, 
 			continue
 		}
 		if err := one.run(ctx, s, b); err != nil {
-			return fmt.Errorf("benchmark %s: %w", report.ShownName(one.name), err)
+			return fmt.Errorf("benchmark %s: %w", one.name, err)
 		}
 	}
 
@@ -196,13 +196,13 @@ func (c *Command) verdict(b *report.Bench) error {
 	return nil
 }
 
-func (c *Command) wants(scenario string) bool {
+func (c *Command) wants(benchmark string) bool {
 	if len(c.Only) == 0 {
 		return true
 	}
 	for _, only := range c.Only {
 		name, _, _ := strings.Cut(only, "/")
-		if cli.CanonicalScenario(name) == load.Scenario(scenario) {
+		if name == benchmark {
 			return true
 		}
 	}

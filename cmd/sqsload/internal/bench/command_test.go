@@ -15,14 +15,15 @@ import (
 	"sqsgate/internal/testcheck"
 )
 
-func TestOnlyAcceptsBothNamesOfAScenario(t *testing.T) {
-	for name, want := range map[string]string{
-		"cycle": "life", "life": "life", "cycle-batch": "life-batch", "life-batch": "life-batch", "send": "send",
-	} {
+func TestOnlyTakesTheNamesOfTheHelp(t *testing.T) {
+	for name, known := range map[string]bool{"cycle": true, "cycle-batch": true, "send": true, "life": false, "life-batch": false} {
 		c := Command{Only: []string{name}}
-		for _, aim := range aims() {
-			if got := c.wants(aim.Scenario); got != (aim.Scenario == want) {
-				t.Errorf("bench --only=%s: selects %s is %t", name, aim.Scenario, got)
+		if err := c.checkOnly(); (err == nil) != known {
+			t.Errorf("bench --only=%s: got %v, want it to be known: %t", name, err, known)
+		}
+		for _, b := range c.benchmarks() {
+			if got := c.wants(b.name); got != (b.name == name) {
+				t.Errorf("bench --only=%s: selects %s is %t", name, b.name, got)
 			}
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // embeddedThroughput measures one scenario on a fresh server with the embedded topic server.
 func (c *Command) embeddedThroughput(ctx context.Context, s *cli.Streams, aim report.Aim, b *report.Bench) error {
 	return c.withServer(ctx, func(server *process.Server) error {
-		return c.measureThroughput(ctx, s, server, aim, aim.Scenario, &b.Figures)
+		return c.measureThroughput(ctx, s, server, aim, report.ShownName(aim.Scenario), &b.Figures)
 	})
 }
 
@@ -32,7 +32,7 @@ func (c *Command) ydbThroughput(ctx context.Context, s *cli.Streams, aim report.
 	}
 	defer func() { err = errors.Join(err, gateway.Close()) }()
 	aim.Want = 0 // The targets are for the embedded server.
-	return c.measureThroughput(ctx, s, gateway, aim, "ydb-"+aim.Scenario, &b.YDB)
+	return c.measureThroughput(ctx, s, gateway, aim, "ydb-"+report.ShownName(aim.Scenario), &b.YDB)
 }
 
 // measureThroughput measures one scenario on server, each run on a new queue, and appends to results.

@@ -2,8 +2,7 @@ package cli
 
 import "sqsgate/cmd/sqsload/load"
 
-// CanonicalScenario resolves the command-line names cycle and cycle-batch to life and life-batch.
-// Reports use the latter, so that they can be merged and compared with older reports.
+// CanonicalScenario converts the name of a scenario on the command line to the name that JSON reports store.
 func CanonicalScenario(name string) load.Scenario {
 	switch name {
 	case "cycle":
