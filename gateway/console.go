@@ -38,6 +38,13 @@ func (s *Server) NewConsole(opts ConsoleOptions) (*Console, error) {
 	return console.New(opts)
 }
 
+// Throttling returns a function for admin.Options.Throttling. Of opts, it uses only WriteSpeedOff. c may be nil.
+func (s *Server) Throttling(opts ConsoleOptions, c *Console) func(context.Context, *admin.Queue) string {
+	opts.Gateway = s.Console()
+	opts.Catalog = s.opts.Catalog
+	return console.NewDiagnoser(opts, c).Throttling
+}
+
 // consoleView implements console.Gateway.
 type consoleView struct {
 	*overview.Overview

@@ -234,7 +234,14 @@ func (a *queueAPI) describe(ctx context.Context, r *http.Request) (any, error) {
 		return nil, err
 	}
 	q, err := a.queues.Describe(ctx, name)
-	return q, withName(err, name)
+	if err != nil || a.opts.Throttling == nil {
+		return q, withName(err, name)
+	}
+
+	if warning := a.opts.Throttling(ctx, q); warning != "" {
+		q.Warnings = append(q.Warnings, warning)
+	}
+	return q, nil
 }
 
 // pathName returns the queue name in the path of a request.

@@ -126,7 +126,8 @@ type Queue struct {
 	// another queue, or a redrive policy without effect. It lists at most 20 of those. It also warns if fewer
 	// partitions are active than the minimum, if the topic can remove unread messages before they expire, or if the
 	// queue may lag because of the read quota. Further warnings concern messages that are about to expire, a missing or
-	// unusable dead-letter queue, frequent redeliveries, and sends that are dropped as duplicates. It is never null.
+	// unusable dead-letter queue, frequent redeliveries, sends that are dropped as duplicates, and why a throttled queue does not
+	// split. It is never null.
 	Warnings []string `json:"warnings"`
 	// PartitionsOmitted counts the partitions beyond 2,000, which are left out. The oldest fully consumed
 	// partitions are left out first.

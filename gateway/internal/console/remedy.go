@@ -2,7 +2,7 @@ package console
 
 import "time"
 
-// The methods in this file diagnose why a queue is throttled, so that the template "remedy" can give advice. YDB has no
+// The methods in this file diagnose why a queue is throttled, for scaling.Advice. YDB has no
 // statistics per message group or producer, so they use the bytes written to each partition in the last minute.
 
 const (

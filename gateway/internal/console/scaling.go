@@ -40,21 +40,26 @@ type scaling struct {
 
 // scalingOf returns a queue's write rate and capacity, or nil if they have not been fetched yet.
 func (c *Console) scalingOf(q *catalog.Queue) *scaling {
-	stats := c.sampler.stats(keyOfQueue(q))
 	load := c.sampler.load(keyOfQueue(q))
 	if load.Active == 0 {
 		return nil
 	}
-	throttledAt, byMessageRate := c.opts.Gateway.LastThrottled(q)
+	return scalingAt(&c.opts, c.sampler.history, q, load)
+}
+
+// scalingAt combines the load of a queue's topic with what the gateway and the history know of its throttling.
+func scalingAt(opts *Options, h *history, q *catalog.Queue, load catalog.TopicLoad) *scaling {
+	stats := h.stats(keyOfQueue(q))
+	throttledAt, byMessageRate := opts.Gateway.LastThrottled(q)
 	s := &scaling{
-		TopicLoad: load, WriteSpeedOff: c.opts.WriteSpeedOff,
+		TopicLoad: load, WriteSpeedOff: opts.WriteSpeedOff,
 		HeldBack: time.Since(throttledAt) < throttledSpan, ByMessageRate: byMessageRate,
-		heldBackFor:  c.sampler.heldBackFor(keyOfQueue(q)),
+		heldBackFor:  h.heldBackFor(keyOfQueue(q)),
 		unchangedFor: time.Since(time.Unix(max(q.Created, q.Modified), 0)),
 	}
 	s.Relieved = s.HeldBack && time.Since(throttledAt) >= sampleInterval
 	if q.FIFO {
-		s.FIFORate = int64(c.opts.Gateway.FIFORate())
+		s.FIFORate = int64(opts.Gateway.FIFORate())
 	}
 	if q.FIFO && !receiveOnly(q) && stats.HasRates { // The limit on messages per second applies only to sends through a gateway.
 		s.Messages = stats.In
