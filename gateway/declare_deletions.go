@@ -38,6 +38,12 @@ func (s *Server) declareDespiteDeletions(ctx context.Context, queues []Declarati
 	}
 }
 
+// warnOfDeclaredDeletion logs that a client has deleted a declared queue, SNS topic or subscription. A queue that
+// returns on a topic that was kept delivers that topic's messages again.
+func (o *Options) warnOfDeclaredDeletion(name string) {
+	o.logOf(name).Warn("a declared queue, SNS topic or subscription was deleted, and returns when a gateway starts; remove it from every configuration file")
+}
+
 // firstDeleted returns the name of the first queue or SNS topic that has left the catalog since the declarer reached it,
 // even if a new one has that name.
 func (r *declarer) firstDeleted() (name string, found bool) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -55,6 +56,11 @@ func (e *Entry) Settle() {
 	if e != nil {
 		e.pendingUntil.CompareAndSwap(stillPending, e.table.catalog.Position())
 	}
+}
+
+// DeclaresSubscription reports whether an SNS topic's declaration has the subscription with this name in the catalog.
+func (e *Entry) DeclaresSubscription(name string) bool {
+	return e != nil && slices.ContainsFunc(e.subscriptions, func(names [2]string) bool { return slices.Contains(names[:], name) })
 }
 
 // IsPending reports whether this gateway has yet to apply the entry.
