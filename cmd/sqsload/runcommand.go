@@ -32,7 +32,7 @@ type loadFlags struct {
 	Timeout     time.Duration `group:"connection" default:"15s" help:"Timeout of each request."`
 	tlsFlags
 
-	Scenario    load.Scenario `group:"load" enum:"send,send-batch,cycle,cycle-batch,life,life-batch,drain,backlog,hotkey,mixed" default:"cycle" help:"Operation that each connection repeats; see the scenarios above."`
+	Scenario    load.Scenario `group:"load" enum:"send,send-batch,cycle,cycle-batch,drain,backlog,hotkey,mixed" default:"cycle" help:"Operation that each connection repeats; see the scenarios above."`
 	Connections int           `group:"load" default:"0" help:"Number of connections. Each has one request in flight. 0 means 64, and a load with a rate adds what it needs, up to 1024."`
 	Body        sizes         `group:"load" default:"1KiB" help:"Message body size, or a range such as 100B..64KiB. Sizes in a range are distributed log-uniformly."`
 	Duration    time.Duration `group:"load" default:"10s" help:"Duration of the measurement. The drain scenario ends earlier if the queue is empty."`
@@ -109,7 +109,8 @@ type runCommand struct {
 	endpointFlag
 	loadFlags
 	topicFlags
-	Queue       string `group:"queue" placeholder:"NAME" help:"Queue to use. It is created if missing and kept afterwards. An existing queue must match --visibility. Other applications' messages in it are received and deleted too. Default: a temporary queue."`
+	Queue       string `group:"queue" placeholder:"NAME" help:"Queue to use. It is created if missing and kept afterwards. An existing queue must have the tag sqsload, and match --visibility. Default: a temporary queue."`
+	Untagged    bool   `group:"queue" name:"allow-untagged" help:"Allow a --queue that lacks the tag sqsload. Other receivers of that queue get the load's messages. The run still fails at the first message that no sqsload has sent, and does not delete it."`
 	Keep        bool   `group:"queue" help:"Do not delete the temporary queue."`
 	Partitions  int    `group:"queue" default:"0" help:"Initial number of partitions of a new queue (sqsgate only)."`
 	Most        int    `group:"queue" name:"partitions-max" default:"0" help:"Maximum number of partitions of a new queue (sqsgate only). Default: the value of --partitions, or else the server's default."`
@@ -132,6 +133,7 @@ func (c *runCommand) Run(ctx context.Context, s *cli.Streams) error {
 	}
 
 	o.Queue = c.Queue
+	o.AllowUntagged = c.Untagged
 	o.Keep = c.Keep
 	o.Partitions = c.Partitions
 	o.MaxPartitions = c.Most

@@ -52,6 +52,8 @@ func TestLogFollowsDeclaredEntriesThroughDeletion(t *testing.T) {
 		want(1, deleted, "WARN", "payments@billing")
 		s.CallSNS("Unsubscribe", "SubscriptionArn", declaredSubscription)
 		want(1, deleted, "WARN", "events")
+		s.CallSNS("DeleteTopic", "TopicArn", topic)
+		want(2, deleted, "WARN", "events")
 
 		start()
 		want(2, created, "payments@billing")
