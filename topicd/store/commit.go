@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"time"
@@ -114,7 +113,7 @@ func (s *Store) commitRound(ops []Op, room Room) bool {
 		current.batch = b.b
 		s.round++
 		current.id = s.round
-		if err = b.b.Set(roundKey(), binary.BigEndian.AppendUint64(nil, current.id), nil); err != nil {
+		if err = s.numberBatch(b.b, current.id); err != nil {
 			break
 		}
 		s.metrics.batchBytes.Observe(float64(b.b.Len()))
@@ -164,6 +163,7 @@ func (s *Store) finishRound(r round) {
 		}
 		if err == nil {
 			s.noteAcked(r.id)
+			s.history.last.Store(r.id)
 			err = r.batch.Close()
 		}
 		s.metrics.commitSeconds.Observe(time.Since(r.start).Seconds())

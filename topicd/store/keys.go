@@ -14,6 +14,7 @@ const (
 	spaceEntry   = 0x02
 	spaceCounter = 0x03
 	spaceRound   = 0x04
+	spaceRun     = 0x06
 	spaceTopic   = 0x10
 )
 
@@ -34,11 +35,17 @@ const (
 	topicPrefixLen     = 1 + 8 + 1
 	partitionPrefixLen = topicPrefixLen + 4
 	messageKeyLen      = partitionPrefixLen + 8
+	runKeyLen          = 1 + 8 + 8
 )
 
 func formatKey() []byte  { return []byte{spaceFormat} }
 func counterKey() []byte { return []byte{spaceCounter} }
 func roundKey() []byte   { return []byte{spaceRound} }
+
+func runKey(start Position) []byte {
+	key := binary.BigEndian.AppendUint64([]byte{spaceRun}, start.Batch)
+	return binary.BigEndian.AppendUint64(key, start.Run)
+}
 
 func entryKey(path string) []byte {
 	return append([]byte{spaceEntry}, path...)

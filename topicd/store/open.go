@@ -100,6 +100,9 @@ func (s *Store) openForWriting() error {
 	}
 	err := s.initialise()
 	if err == nil {
+		err = s.loadHistory()
+	}
+	if err == nil {
 		err = s.openAcked()
 	}
 	if err != nil {

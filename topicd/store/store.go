@@ -30,6 +30,7 @@ type Store struct {
 	room       atomic.Int32 // the Room that the committer last observed
 	declared   atomic.Int32 // room, except while ops are held
 	round      uint64       // number of the last batch; committer only
+	history    history
 	checkedFS  *checkedFS
 	logFS      *logFS
 	busy       busyPartitions
