@@ -12,6 +12,7 @@ import (
 
 	"sqsgate/config"
 	"sqsgate/internal/audit"
+	"sqsgate/internal/ydb"
 )
 
 // security is the part of a gatewayProcess that depends on certificates, keys and the audit log.
@@ -67,6 +68,8 @@ func (p *gatewayProcess) watchFiles(context.Context) error {
 		select {
 		case err := <-p.conn.LoginRejected():
 			p.failed <- err
+		case <-p.conn.DataLost():
+			p.failed <- ydb.ErrDataLost
 		case <-p.watcher.stop:
 		}
 	})
