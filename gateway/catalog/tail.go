@@ -64,12 +64,18 @@ func (c *Catalog) follow(ctx context.Context, based *bool) (caughtUp bool, err e
 		missing = newAssembly(c.at())
 	}
 
+	if err := c.identifyLog(ctx); err != nil {
+		return false, err
+	}
 	position := c.at()
 	reader, err := ydb.OpenReader(ctx, c.opts.Topics, ydb.ReadRequest{Path: c.log, Offset: position, Credit: tailCredit})
 	if err != nil {
 		return false, err
 	}
 	defer reader.Close()
+	if err := c.checkLog(ctx); err != nil {
+		return false, err
+	}
 
 	_, end := reader.Bounds()
 	var messages []ydb.Message

@@ -2,8 +2,11 @@ package catalog
 
 import (
 	"context"
+	"fmt"
 	"sync/atomic"
 	"time"
+
+	"sqsgate/internal/ydb"
 )
 
 // endTimeout bounds a request for the end of the catalog log, because other callers wait for it.
@@ -19,7 +22,19 @@ func (c *Catalog) sharedCatchUp(ctx context.Context) error {
 	return c.catchUpTo(ctx, func(ctx context.Context) (int64, error) { return c.logEnd.get(ctx, c.requestEnd) })
 }
 
-func (c *Catalog) requestEnd(ctx context.Context) (int64, error) { return c.server.End(ctx, c.log) }
+// requestEnd returns the offset after the log's last record. It fails if the log has been replaced, so that no caller
+// takes a copy of the old log for current.
+func (c *Catalog) requestEnd(ctx context.Context) (int64, error) {
+	d, err := c.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: c.log, Stats: true})
+	if err != nil {
+		return 0, err
+	}
+	p := d.Partition(0)
+	if p == nil {
+		return 0, unavailable(fmt.Errorf("%s no longer exists", c.log))
+	}
+	return p.End, c.noteLog(d.Topic.GetSelf())
+}
 
 func (c *Catalog) catchUpTo(ctx context.Context, endOfLog func(context.Context) (int64, error)) error {
 	if err := c.await(ctx); err != nil {

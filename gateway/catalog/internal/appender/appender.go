@@ -35,7 +35,7 @@ const (
 // ErrBacklog means that too many records, or too many bytes, are waiting.
 var ErrBacklog = errors.New("too many catalog records are pending")
 
-// Options configures an Appender. All fields are required.
+// Options configures an Appender. All fields but Check are required.
 type Options struct {
 	// Topics is the client of the topic server.
 	Topics Ydb_Topic_V1.TopicServiceClient
@@ -45,6 +45,8 @@ type Options struct {
 	Producer string
 	// Logger receives the failures of write sessions.
 	Logger *slog.Logger
+	// Check is called when a session has opened. If it fails, the session ends without a write.
+	Check func(context.Context) error
 }
 
 // Appender owns the write session of the log. Its producer ID is new in every process and its
@@ -58,6 +60,7 @@ type Appender[O any] struct {
 	drained     time.Time // when the writes so far will have passed through a quota of slowestQuota; owned by Run
 	slowOpening bool      // the last attempt to open a session timed out; owned by Run
 	logger      *slog.Logger
+	check       func(context.Context) error
 	wake        chan struct{}
 
 	mu      sync.Mutex
@@ -80,7 +83,7 @@ type pendingRecord struct {
 // New returns an Appender. It queues records immediately, and writes them while Run runs.
 func New[O any](opts Options) *Appender[O] {
 	return &Appender[O]{
-		topics: opts.Topics, topic: opts.Topic, producer: opts.Producer, logger: opts.Logger,
+		topics: opts.Topics, topic: opts.Topic, producer: opts.Producer, logger: opts.Logger, check: opts.Check,
 		wake: make(chan struct{}, 1), next: 1, waiters: map[int64]chan O{},
 	}
 }
@@ -224,6 +227,11 @@ func (a *Appender[O]) session(ctx context.Context) (progress bool, err error) {
 	a.slowOpening = errors.Is(err, ydb.ErrNoResponse)
 	if err != nil {
 		return false, fmt.Errorf("opening the write session: %w", err)
+	}
+	if a.check != nil {
+		if err := a.check(ctx); err != nil {
+			return false, err
+		}
 	}
 	a.acknowledged(last)
 	for {

@@ -26,7 +26,7 @@ func (c *Client) ParentType(ctx context.Context, topic string) (Ydb_Scheme.Entry
 	if parent == c.database {
 		return Ydb_Scheme.Entry_DATABASE, nil
 	}
-	self, err := c.describePath(ctx, parent)
+	self, err := c.DescribePath(ctx, parent)
 	return self.GetType(), err
 }
 

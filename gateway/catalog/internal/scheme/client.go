@@ -101,18 +101,6 @@ func (c *Client) Committed(ctx context.Context, topic, consumer string) (offset 
 	return offset, err
 }
 
-// End returns the offset after the last message of partition 0.
-func (c *Client) End(ctx context.Context, topic string) (int64, error) {
-	d, err := c.DescribePartitions(ctx, ydb.DescribeRequest{Path: topic, Stats: true})
-	if err != nil {
-		return 0, err
-	}
-	if p := d.Partition(0); p != nil {
-		return p.End, nil
-	}
-	return 0, Unavailable(fmt.Errorf("%s no longer exists", topic))
-}
-
 // Commit sets the committed offset of partition 0 for the consumer.
 func (c *Client) Commit(ctx context.Context, topic, consumer string, offset int64) error {
 	err := Retry(ctx, func() error {
@@ -127,8 +115,8 @@ func (c *Client) Commit(ctx context.Context, topic, consumer string, offset int6
 	return nil
 }
 
-// describePath returns the scheme entry of a path, or nil if the path is missing or access to it is denied.
-func (c *Client) describePath(ctx context.Context, p string) (*Ydb_Scheme.Entry, error) {
+// DescribePath returns the scheme entry of a path, or nil if the path is missing or access to it is denied.
+func (c *Client) DescribePath(ctx context.Context, p string) (*Ydb_Scheme.Entry, error) {
 	var result Ydb_Scheme.DescribePathResult
 	err := Retry(ctx, func() error {
 		resp, err := c.scheme.DescribePath(ctx, &Ydb_Scheme.DescribePathRequest{Path: p})
@@ -148,7 +136,7 @@ func (c *Client) DescribeCreated(ctx context.Context, topic string) (t *Ydb_Topi
 		var self *Ydb_Scheme.Entry
 		var both errgroup.Group
 		both.Go(func() (err error) {
-			self, err = c.describePath(ctx, topic)
+			self, err = c.DescribePath(ctx, topic)
 			return err
 		})
 		both.Go(func() (err error) {
