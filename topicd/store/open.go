@@ -195,10 +195,11 @@ func openError(fsys vfs.FS, dir string, err error) error {
 	}
 }
 
-// environmental reports whether an error is about the disk or the process rather than the data.
+// environmental reports whether an error is about the disk or the process rather than the data. That holds for every
+// failed system call, unless it has found that a file is missing or is not a file.
 func environmental(err error) bool {
-	return slices.ContainsFunc([]error{syscall.ENOSPC, syscall.EDQUOT, syscall.EACCES, syscall.EROFS, syscall.EMFILE, syscall.ENFILE, syscall.EIO},
-		func(of error) bool { return errors.Is(err, of) })
+	errno, ok := errors.AsType[syscall.Errno](err)
+	return ok && !slices.Contains([]syscall.Errno{syscall.ENOENT, syscall.EISDIR, syscall.ENOTDIR}, errno)
 }
 
 // initialise writes the format version to a new store.
