@@ -21,6 +21,9 @@
 //   - calls that name a queue that the gateway does not know;
 //   - on a FIFO queue, a purge, a duplicate send, and the loading of a partition.
 //
+// If the log's topic is dropped and created again, the copy is invalid. The gateway then neither reads nor writes the
+// new log, and Run fails (log_identity.go).
+//
 // # Topics
 //
 // The log is written first, and the topics are changed to match it. A queue's topic is created after its create record
@@ -53,7 +56,7 @@
 //
 // Run starts these goroutines, and returns when they have ended:
 //
-//   - the settings check;
+//   - the settings check, and the wait for a replaced log;
 //   - the tail, which reads the log, is the only writer of the state, and starts a watcher of its own progress;
 //   - the appender, which owns the write session (package internal/appender);
 //   - the periodic scan;
