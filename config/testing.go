@@ -2,13 +2,13 @@ package config
 
 import "github.com/alecthomas/kong"
 
-// minMemoryBytes is the smallest store in memory that has room for Pebble's compactions.
-const minMemoryBytes = 64 << 20
+// MinInMemoryBytes is the smallest store in memory that has room for Pebble's compactions.
+const MinInMemoryBytes = 64 << 20
 
 // Testing holds the settings for a server that a test suite uses.
 type Testing struct {
 	InMemory      bool  `name:"in-memory" group:"testing" help:"Keep all data in memory instead of --data-dir. Nothing is durable. Implies --allow-reset."`
-	InMemoryBytes Bytes `name:"in-memory-bytes" default:"1GiB" group:"testing" help:"Size of the store in memory, which then acts like a full disk. The process can use twice as much."`
+	InMemoryBytes Bytes `name:"in-memory-bytes" placeholder:"SIZE" group:"testing" help:"Size of the store in memory, which then acts like a full disk. The process can use twice as much. Default: half of the available memory above 128MiB, from 64MiB to 1GiB."`
 	AllowReset    bool  `name:"allow-reset" group:"testing" help:"Enable POST /api/reset, which deletes all queues and topics of the embedded server."`
 }
 
@@ -18,8 +18,8 @@ func (t Testing) validate(embedded bool) error {
 		return invalid("in-memory", "", "cannot be combined with --ydb")
 	case t.AllowReset && !embedded:
 		return invalid("allow-reset", "", "cannot be combined with --ydb")
-	case t.InMemory && t.InMemoryBytes < minMemoryBytes:
-		return invalid("in-memory-bytes", t.InMemoryBytes.String(), "want at least %s", Bytes(minMemoryBytes))
+	case t.InMemory && t.InMemoryBytes != 0 && t.InMemoryBytes < MinInMemoryBytes:
+		return invalid("in-memory-bytes", t.InMemoryBytes.String(), "want at least %s, or 0 for the default", Bytes(MinInMemoryBytes))
 	}
 	return nil
 }

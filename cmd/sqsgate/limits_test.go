@@ -115,3 +115,14 @@ func TestMemoryLimitFollowsTheAvailableMemory(t *testing.T) {
 		t.Errorf("the limit is %d after the end", limit)
 	}
 }
+
+func TestInMemoryBytes(t *testing.T) {
+	for memory, want := range map[int64]int64{64 << 20: 64 << 20, 256 << 20: 64 << 20, 512 << 20: 192 << 20, 2 << 30: 960 << 20, math.MaxInt64: 1 << 30} {
+		if got := inMemoryBytes(0, memory); got != want {
+			t.Errorf("with %d bytes of memory, the store has %d, want %d", memory, got, want)
+		}
+		if got := inMemoryBytes(3<<30, memory); got != 3<<30 {
+			t.Errorf("with %d bytes of memory, the store has %d, want the setting", memory, got)
+		}
+	}
+}
