@@ -72,6 +72,9 @@ func (s *search) backwards(ctx context.Context, part *PartitionOverview) (*Posit
 		if s.messages-messages < strideMessages/2 {
 			stride *= 2
 		}
+		if len(found) == s.messages { // Every message has matched, so read no more than are missing.
+			stride = min(stride, int64(maxMessages-len(found)))
+		}
 	}
 
 	// The next page begins with the first match that exceeds the limit.
