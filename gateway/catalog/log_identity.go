@@ -20,8 +20,8 @@ type logIdentity struct {
 	replacedOnce sync.Once
 }
 
-// identifyLog looks up the log's topic before it is read. If the topic has vanished, identifyLog creates it, as a
-// restarted gateway would. That changes nothing if the lookup was wrong, and otherwise proves the loss.
+// identifyLog looks up the log's topic after a read was rejected. If the topic has vanished, identifyLog creates it,
+// as a restarted gateway would. That changes nothing if the lookup was wrong, and otherwise proves the loss.
 func (c *Catalog) identifyLog(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, locateTimeout)
 	defer cancel()

@@ -61,14 +61,17 @@ func (c *Catalog) follow(ctx context.Context, based *bool) (caughtUp bool, err e
 		if err := c.locate(ctx); err != nil {
 			return false, err
 		}
+		if err := c.checkLog(ctx); err != nil {
+			return false, err
+		}
 		missing = newAssembly(c.at())
 	}
 
-	if err := c.identifyLog(ctx); err != nil {
-		return false, err
-	}
 	position := c.at()
 	reader, err := ydb.OpenReader(ctx, c.opts.Topics, ydb.ReadRequest{Path: c.log, Offset: position, Credit: tailCredit})
+	if err != nil && !ydb.Retryable(err) {
+		_ = c.identifyLog(ctx) // it ends Run if the log is lost; otherwise err is the better explanation
+	}
 	if err != nil {
 		return false, err
 	}
