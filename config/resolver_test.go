@@ -104,7 +104,6 @@ func TestDefaults(t *testing.T) {
 			Auth:    Auth{Mode: "none"},
 			Peer:    Peer{SessionTimeout: 2500 * time.Millisecond},
 		},
-		Testing: Testing{InMemoryBytes: 1 << 30},
 	}
 	if diff := cmp.Diff(want, defaults(t)); diff != "" {
 		t.Errorf("defaults (-want +got):\n%s", diff)

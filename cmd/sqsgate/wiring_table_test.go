@@ -69,8 +69,8 @@ func processWirings() []wiring {
 func storeWirings() []wiring {
 	return []wiring{
 		{flags: "--data-dir=$DIR/data", want: fields{"store.store.opts.Dir": "$DIR/data"}},
-		{flags: "--in-memory", otherwise: "--data-dir=$DIR/other", want: fields{
-			"store.store.opts.MemoryBytes":   1 << 30,
+		{flags: "--in-memory --available-memory=300MiB", key: "in-memory", otherwise: "--data-dir=$DIR/other", want: fields{
+			"store.store.opts.MemoryBytes":   86 << 20,
 			"adminServer.Handler.opts.Reset": present,
 			"server.opts.InMemory":           true,
 		}},
