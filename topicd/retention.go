@@ -118,7 +118,7 @@ func (p *partition) cut(now time.Time) (int64, error) {
 	if cfg.RetentionMB > 0 { // the retention period is then ignored (YDB, partition.cpp CleanUpBlobs)
 		cut, err = p.cutBySize(start, last, min(cfg.RetentionMB, maxRetentionMB)<<20)
 	} else {
-		cut, err = p.cutByTime(times, start, last, now.UnixMilli()-cfg.RetentionMs)
+		cut, err = p.cutByTime(times, start, last, p.topic.srv.keptSince(now, cfg.RetentionMs))
 	}
 	if err != nil {
 		return 0, err
@@ -134,7 +134,7 @@ func (p *partition) cut(now time.Time) (int64, error) {
 		case c.Important:
 			cut = committed
 		case c.AvailabilityMs > 0:
-			available, err := p.seek(times, start, cut, now.UnixMilli()-c.AvailabilityMs)
+			available, err := p.seek(times, start, cut, p.topic.srv.keptSince(now, c.AvailabilityMs))
 			if err != nil {
 				return 0, err
 			}

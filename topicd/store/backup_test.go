@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -14,7 +15,7 @@ import (
 // archiveOf returns the archive of a checkpoint, and calls meanwhile between creating and reading it.
 func archiveOf(t *testing.T, s *Store, meanwhile func()) []byte {
 	t.Helper()
-	c, err := s.Checkpoint(t.Context())
+	c, err := s.Checkpoint(t.Context(), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +46,7 @@ func TestBackupHoldsAcknowledgedBatches(t *testing.T) {
 	put(0)
 	archiveOf(t, s, func() { put(50) })
 	archive := archiveOf(t, s, func() {
-		if _, err := s.Checkpoint(t.Context()); err == nil || !strings.Contains(err.Error(), "another backup") {
+		if _, err := s.Checkpoint(t.Context(), time.Now()); err == nil || !strings.Contains(err.Error(), "another backup") {
 			t.Errorf("a second checkpoint: %v", err)
 		}
 		apply(t, s, func(b *Batch) { b.DropTopic(7, 0) })
@@ -100,7 +101,7 @@ func TestCheckpointOfCrashIsRemoved(t *testing.T) {
 	o := memOptions(vfs.NewMem())
 	for range 2 {
 		s := mustOpen(t, o)
-		if _, err := s.Checkpoint(t.Context()); err != nil {
+		if _, err := s.Checkpoint(t.Context(), time.Now()); err != nil {
 			t.Error(err)
 		}
 		if err := s.Close(); err != nil {

@@ -13,7 +13,7 @@ import (
 
 // ownNames matches the names of the files that a store creates in its directory.
 const ownNames = `^(\d+\.(log|sst|blob)|(MANIFEST|OPTIONS)-\d+|marker\..+|temporary\.\d+\.dbtmp|` +
-	lockFile + `|` + ackedFile + `|` + checkpointDir + `)$`
+	lockFile + `|` + ackedFile + `|` + restoredFile + `|` + checkpointDir + `)$`
 
 // makePrivate keeps other users from reading the store in a directory that is open to everyone, as mkdir leaves it.
 // Any other directory stays as it is, so that its owner can give a group access.
