@@ -22,7 +22,7 @@ func (m *Machine) Census(end int64) Census {
 		until = min(until, at)
 	}
 	if m.expiry.unordered && m.cfg.Retention > 0 {
-		until = min(until, m.expiry.oldest+m.cfg.Retention)
+		until = min(until, m.expiresAt(m.expiry.oldest))
 	}
 	if ahead.InFlight > 0 || m.Unconfirmed(m.now) {
 		until = m.now // No timer tracks unloaded leases or messages that need a Confirm to expire.

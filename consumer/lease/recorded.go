@@ -59,7 +59,7 @@ func (m *Machine) groupHash(r *record) Hash {
 // from the log, because its deduplication ID is needed or it seems to have expired. Expiry must be checked against the
 // log's write time, because the journaled time may come from a wrong clock.
 func (m *Machine) loadRecorded(run delayRun) bool {
-	pastRetention := m.cfg.Retention > 0 && run.sent+m.cfg.Retention <= m.now
+	pastRetention := m.cfg.Retention > 0 && m.expiresAt(run.sent) <= m.now
 	beforeCutoff := !m.cfg.FIFO && run.sent < m.cfg.ExpiredBefore
 	if m.needsIDs() || pastRetention || beforeCutoff {
 		return false

@@ -25,7 +25,7 @@ func (m *Machine) Confirm(at, retention int64) bool {
 		return false
 	}
 	before := c.sentUpTo
-	c.at, c.sentUpTo = at, at-retention
+	c.at, c.sentUpTo = at, m.cfg.Restores.ExpiredUpTo(at, retention)
 	return c.sentUpTo > before
 }
 
@@ -39,12 +39,12 @@ func (m *Machine) Unconfirmed(now int64) bool {
 	if ok && at <= now {
 		return true
 	}
-	return m.expiry.unordered && m.expiry.oldest+m.cfg.Retention <= now
+	return m.expiry.unordered && m.expiresAt(m.expiry.oldest) <= now
 }
 
 // expiredUpTo returns the latest sent time of an expired message. Config.Retention must be positive.
 func (m *Machine) expiredUpTo() int64 {
-	sent := m.now - m.cfg.Retention
+	sent := m.cfg.Restores.ExpiredUpTo(m.now, m.cfg.Retention)
 	if c := &m.expiry.confirmation; c.required {
 		return min(sent, c.sentUpTo)
 	}
@@ -54,7 +54,7 @@ func (m *Machine) expiredUpTo() int64 {
 // noteArrival keeps a newly arrived dead letter from expiring until the retention period has been confirmed again.
 func (m *Machine) noteArrival(written, sent int64) {
 	c := &m.expiry.confirmation
-	arrivedExpired := written != sent && sent+m.cfg.Retention <= m.now
+	arrivedExpired := written != sent && m.expiresAt(sent) <= m.now
 	if c.required && written > c.at && arrivedExpired {
 		c.sentUpTo = min(c.sentUpTo, sent-1)
 		c.arrived = max(c.arrived, min(written, m.now))

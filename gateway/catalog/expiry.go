@@ -19,7 +19,8 @@ func keepExpired(q *Queue, attributes map[string]string, r *record) {
 	}
 
 	old := retention(q.Attributes)
-	if limit := at - old.Milliseconds(); retention(attributes) > old && limit > epochMillis(q.ExpiredBefore) {
+	limit := q.Restores.ExpiredUpTo(at, old.Milliseconds())
+	if retention(attributes) > old && limit > epochMillis(q.ExpiredBefore) {
 		q.ExpiredBefore = time.UnixMilli(limit)
 		q.RetentionRaised = time.UnixMilli(r.written)
 	}

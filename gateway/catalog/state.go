@@ -9,6 +9,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
 	"sqsgate/internal/format"
+	"sqsgate/internal/restores"
 	snsentry "sqsgate/internal/sns/entry"
 )
 
@@ -28,6 +29,8 @@ type state struct {
 	// alias is a queue name from the catalog log that ends in "@<default consumer>", if there is one. Gateways omit
 	// their own default consumer, so the gateway that wrote this name must have had a different default.
 	alias string
+	// restores comes from the topic server, and is set before the first record is applied.
+	restores restores.History
 
 	// queues holds the queues, SNS topics and subscriptions by name. sorted lists the names of the queues,
 	// and sns the other names.
@@ -457,8 +460,8 @@ func (s *state) entry(q *storedQueue) (entry, error) {
 	return entry{
 		Queue: Queue{
 			Name: name, Topic: topic, Consumer: consumer, FIFO: q.FIFO, Incarnation: q.Incarnation,
-			ConfirmedScope: scope,
-			Created:        q.Created, Modified: q.Modified, Attributes: withScope(q.Attributes, scope), Tags: q.Tags,
+			ConfirmedScope: scope, Restores: s.restores,
+			Created: q.Created, Modified: q.Modified, Attributes: withScope(q.Attributes, scope), Tags: q.Tags,
 			TopicCreated: q.TopicCreated, OwnJournal: q.OwnJournal, FlatJournal: q.FlatJournal,
 			IDSalt: q.IDSalt, ExpiredBefore: fromEpochMillis(q.ExpiredBefore), RetentionRaised: fromEpochMillis(q.RetentionRaised), Changefeed: q.Changefeed,
 		},

@@ -15,8 +15,8 @@ import (
 //
 // big endian, uv = unsigned varint. The MAC is SipHash-2-4 of the preceding bytes, keyed with the queue's incarnation, an ID
 // that changes when the queue is recreated. Every gateway knows the incarnation from the catalog and no client does, so a
-// handle is valid for one incarnation of one queue and cannot be forged. The checksum distinguishes another queue's handle
-// from garbage.
+// handle is valid for one incarnation of one queue and cannot be forged. For a message that was written after a restore,
+// the key is the incarnation XOR the ID of that restore. The checksum distinguishes another queue's handle from garbage.
 //
 // That is version 2, which belongs to shard 0. In version 3, the shard follows the version as a u8.
 type Receipt struct {
@@ -42,8 +42,8 @@ const (
 	receiptKey = 0x7371732072637074
 )
 
-// Handle encodes the receipt for the given incarnation of a queue.
-func (r Receipt) Handle(incarnation uint64) string {
+// Handle encodes the receipt with the key of its message.
+func (r Receipt) Handle(key uint64) string {
 	b := make([]byte, 0, 48)
 	if r.Shard == 0 {
 		b = append(b, receiptVersion)
@@ -54,7 +54,7 @@ func (r Receipt) Handle(incarnation uint64) string {
 	b = binary.AppendUvarint(b, uint64(r.Offset))
 	b = binary.AppendUvarint(b, uint64(r.Receives))
 	b = binary.AppendUvarint(b, uint64(r.Epoch))
-	b = binary.BigEndian.AppendUint64(b, siphash.Hash(incarnation, receiptKey, b))
+	b = binary.BigEndian.AppendUint64(b, siphash.Hash(key, receiptKey, b))
 	b = binary.BigEndian.AppendUint32(b, checksum(b))
 	return base64.RawURLEncoding.EncodeToString(b)
 }
@@ -70,9 +70,9 @@ func ShardOf(handle string) int {
 	return int(b[1])
 }
 
-// Parse decodes a handle issued by the given incarnation of a queue. It fails with ErrInvalid
+// Parse decodes a handle. keyOf returns the key of a message of the queue. Parse fails with ErrInvalid
 // or ErrOtherQueue.
-func Parse(handle string, incarnation uint64) (Receipt, error) {
+func Parse(handle string, keyOf func(partition, offset int64) uint64) (Receipt, error) {
 	if len(handle) > 128 {
 		return Receipt{}, ErrInvalid
 	}
@@ -91,9 +91,6 @@ func Parse(handle string, incarnation uint64) (Receipt, error) {
 		return Receipt{}, ErrInvalid
 	}
 	body, mac := b[:len(b)-macBytes], binary.BigEndian.Uint64(b[len(b)-macBytes:])
-	if siphash.Hash(incarnation, receiptKey, body) != mac {
-		return Receipt{}, ErrOtherQueue
-	}
 
 	var fields [4]uint64
 	shard, rest := 0, body[1:]
@@ -120,7 +117,11 @@ func Parse(handle string, incarnation uint64) (Receipt, error) {
 		Receives:  uint32(fields[2]),
 		Epoch:     int64(fields[3]),
 	}
-	if r.Handle(incarnation) != handle { // the base64 decoder ignores line breaks
+	key := keyOf(r.Partition, r.Offset)
+	if siphash.Hash(key, receiptKey, body) != mac {
+		return Receipt{}, ErrOtherQueue
+	}
+	if r.Handle(key) != handle { // the base64 decoder ignores line breaks
 		return Receipt{}, ErrInvalid
 	}
 	return r, nil

@@ -20,7 +20,7 @@ func TestReceiptRoundTrip(t *testing.T) {
 		{Partition: 9, Offset: 1 << 60, Receives: 4095, Epoch: 1 << 22},
 		{Shard: 15, Partition: 9, Offset: 3, Receives: 1, Epoch: 1},
 	} {
-		got, err := Parse(r.Handle(testIncarnation), testIncarnation)
+		got, err := Parse(r.Handle(testIncarnation), fixedKey(testIncarnation))
 		if err != nil || got != r || ShardOf(r.Handle(testIncarnation)) != r.Shard {
 			t.Errorf("parse(%v) = %v, %v", r, got, err)
 		}
@@ -36,12 +36,12 @@ func TestReceiptRejectsGarbage(t *testing.T) {
 		} else {
 			bad[i] = 'A'
 		}
-		if got, err := Parse(string(bad), testIncarnation); !errors.Is(err, ErrInvalid) {
+		if got, err := Parse(string(bad), fixedKey(testIncarnation)); !errors.Is(err, ErrInvalid) {
 			t.Errorf("character %d changed: %v, %v", i, got, err)
 		}
 	}
 	for _, handle := range []string{"", "garbage", "AQ", good + "=", good + "A", " " + good, good[:7] + "\r\n" + good[7:]} {
-		if _, err := Parse(handle, testIncarnation); !errors.Is(err, ErrInvalid) {
+		if _, err := Parse(handle, fixedKey(testIncarnation)); !errors.Is(err, ErrInvalid) {
 			t.Errorf("%q: error %v", handle, err)
 		}
 	}
@@ -66,11 +66,11 @@ func TestReceiptCannotBeForged(t *testing.T) {
 	for _, mac := range []uint64{binary.BigEndian.Uint64(raw[len(body):]), siphash.Hash(0, 0, body), siphash.Hash(0, receiptKey, body), uint64(checksum(body))} {
 		forged := binary.BigEndian.AppendUint64(slices.Clone(body), mac)
 		forged = binary.BigEndian.AppendUint32(forged, checksum(forged))
-		if _, err := Parse(base64.RawURLEncoding.EncodeToString(forged), own); !errors.Is(err, ErrOtherQueue) {
+		if _, err := Parse(base64.RawURLEncoding.EncodeToString(forged), fixedKey(own)); !errors.Is(err, ErrOtherQueue) {
 			t.Errorf("the forged handle %x: %v", forged, err)
 		}
 	}
-	if _, err := Parse(given.Handle(own), own+2); !errors.Is(err, ErrOtherQueue) {
+	if _, err := Parse(given.Handle(own), fixedKey(own+2)); !errors.Is(err, ErrOtherQueue) {
 		t.Errorf("a handle of another queue: %v", err)
 	}
 }
@@ -78,7 +78,7 @@ func TestReceiptCannotBeForged(t *testing.T) {
 func BenchmarkReceipt(b *testing.B) {
 	r := Receipt{Partition: 3, Offset: 1 << 20, Receives: 1, Epoch: 7}
 	for b.Loop() {
-		if _, err := Parse(r.Handle(testIncarnation), testIncarnation); err != nil {
+		if _, err := Parse(r.Handle(testIncarnation), fixedKey(testIncarnation)); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -88,9 +88,13 @@ func FuzzReceipt(f *testing.F) {
 	f.Add(Receipt{Partition: 1, Offset: 5, Receives: 1, Epoch: 1}.Handle(testIncarnation))
 	f.Add("garbage")
 	f.Fuzz(func(t *testing.T, handle string) {
-		r, err := Parse(handle, testIncarnation)
+		r, err := Parse(handle, fixedKey(testIncarnation))
 		if err == nil && r.Handle(testIncarnation) != handle {
 			t.Errorf("%q parses to %v, whose handle is %q", handle, r, r.Handle(testIncarnation))
 		}
 	})
+}
+
+func fixedKey(key uint64) func(partition, offset int64) uint64 {
+	return func(int64, int64) uint64 { return key }
 }

@@ -78,7 +78,7 @@ func (o *Overview) originsOf(ctx context.Context, q *broker.Queue, c operator.Co
 
 	switch {
 	case c.Replay:
-		since := max(c.Since, o.opts.Now().UnixMilli()-lifetimeOf(q))
+		since := max(c.Since, o.expiredUpTo(q))
 		if o.sharesTopic(q.Name) {
 			reach, _ := o.broker.Reach(ctx, q) // reach is 0 after a failure.
 			since = max(since, reach)
@@ -131,7 +131,7 @@ func (o *Overview) addFirstPage(ctx context.Context, q *broker.Queue, origins op
 // are at the head of q, where addFirstPage finds them.
 func (o *Overview) earliestDeadLetter(q *broker.Queue, source string) int64 {
 	from, _ := o.broker.Catalog.Look(source)
-	earliest := o.opts.Now().UnixMilli() - lifetimeOf(q)
+	earliest := o.expiredUpTo(q)
 	if q.FIFO { // In a FIFO queue, dead-lettering restarts a message's retention period.
 		earliest -= 1000 * api.QueueInt(from.Attributes, api.AttrRetention)
 	}

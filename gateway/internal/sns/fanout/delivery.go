@@ -161,7 +161,7 @@ func (d *delivery) inDoubt(s *step) bool {
 
 // outwaited reports whether a message has waited for delivery for at least d.waitLimit at the given time.
 func (d *delivery) outwaited(p *Publication, at time.Time) bool {
-	return d.waitLimit > 0 && at.Sub(time.UnixMilli(p.Millis)) >= d.waitLimit
+	return d.waitLimit > 0 && d.settings.hasWaited(p, d.waitLimit, at)
 }
 
 // recordOverhead is about what a message costs in memory besides its contents, in bytes.

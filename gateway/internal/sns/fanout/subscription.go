@@ -11,6 +11,7 @@ import (
 	"sqsgate/gateway/internal/sns/filter"
 	"sqsgate/gateway/internal/sns/notification"
 	"sqsgate/internal/clock"
+	"sqsgate/internal/restores"
 )
 
 // Subscription is what a gateway knows about the deliveries of one subscription, in all partitions.
@@ -68,6 +69,8 @@ type Settings struct {
 	// when. Messages written before ExpiredBefore had already expired under the shorter value.
 	Retention                      time.Duration
 	ExpiredBefore, RetentionRaised time.Time
+	// Restores gives the messages of a restored backup a new period.
+	Restores restores.History
 	// PolicyBytes is the length of the filter policy, which bounds the CPU time of filtering.
 	PolicyBytes int
 	// Err is why the stored attributes cannot be used. Nothing is delivered until they change.
@@ -77,7 +80,12 @@ type Settings struct {
 func (s *Settings) expired(p *Publication, at time.Time) bool {
 	written := time.UnixMilli(p.Millis)
 	raised := !s.RetentionRaised.After(at.Add(clock.Tolerance)) // A future time means that the server's clock was ahead.
-	return s.Retention > 0 && (at.Sub(written) >= s.Retention || (raised && written.Before(s.ExpiredBefore)))
+	return s.Retention > 0 && (s.hasWaited(p, s.Retention, at) || (raised && written.Before(s.ExpiredBefore)))
+}
+
+// hasWaited reports whether a period has passed since a message was published, or since it was restored.
+func (s *Settings) hasWaited(p *Publication, period time.Duration, at time.Time) bool {
+	return s.Restores.ExpiresAt(p.Millis, period.Milliseconds()) <= at.UnixMilli()
 }
 
 // describe adds the names of the SNS topic and the queue to a delivery error.

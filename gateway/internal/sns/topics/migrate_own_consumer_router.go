@@ -10,7 +10,6 @@ import (
 	"maps"
 	"sync/atomic"
 
-	"sqsgate/codec"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/sns/fanout"
 	"sqsgate/gateway/internal/sns/notification"
@@ -25,7 +24,7 @@ type router struct {
 	created  catalog.Queue // the entry as it was when the router was made
 	sub      Subscription  // its Attributes may be stale; use settings
 	start    map[int64]int64
-	idSalt   uint64 // the topic's message ID salt, which Publish also uses
+	topic    catalog.Queue // the SNS topic's entry, from which Publish also derives the IDs
 	log      *slog.Logger
 	delivery *fanout.Subscription
 	parsed   atomic.Pointer[parsedSettings]
@@ -45,7 +44,7 @@ func (s *Service) newRouter(q *catalog.Queue) *router {
 		return nil
 	}
 	return &router{
-		s: s, created: *q, sub: sub, start: start, idSalt: topic.IDSalt, delivery: s.newSubscription(q),
+		s: s, created: *q, sub: sub, start: start, topic: topic, delivery: s.newSubscription(q),
 		log: s.opts.Logger.With(slog.String("sns_topic", sub.Topic), slog.String("queue", sub.Queue)),
 	}
 }
@@ -88,10 +87,10 @@ func (r *router) settings(q *catalog.Queue) *fanout.Settings {
 func (r *router) publication(m *relay.Message) *fanout.Publication {
 	p := notification.Publication{
 		Record: m.Record, Millis: m.Millis,
-		MessageID: codec.SaltedMessageID(r.s.opts.Database, r.created.Topic, r.idSalt, m.Partition, m.Offset),
+		MessageID: r.topic.MessageID(r.s.opts.Database, m.Partition, m.Offset),
 	}
 	if r.created.FIFO {
-		p.SequenceNumber = codec.UniqueSequenceNumber(m.Partition, m.Offset)
+		p.SequenceNumber = r.topic.SequenceNumber(m.Partition, m.Offset)
 	}
 	return &fanout.Publication{Publication: p, Offset: m.Offset}
 }

@@ -36,7 +36,7 @@ func (s *Service) settingsOf(q *catalog.Queue) *fanout.Settings {
 		},
 		Topic: sub.Topic, Queue: sub.Queue, DeadLetters: o.QueueName(parsed.DeadLetterARN),
 		Retention:     time.Duration(api.QueueInt(q.Attributes, api.AttrRetention)) * time.Second,
-		ExpiredBefore: q.ExpiredBefore, RetentionRaised: q.RetentionRaised,
+		ExpiredBefore: q.ExpiredBefore, RetentionRaised: q.RetentionRaised, Restores: q.Restores,
 		PolicyBytes: len(q.Attributes[sns.AttrFilterPolicy]), Err: err,
 	}
 }

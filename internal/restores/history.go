@@ -1,0 +1,63 @@
+package restores
+
+import "slices"
+
+// History lists the restores that led to the present data, the oldest first. It must not be modified.
+// topicd/store/FORMAT.md describes its JSON form.
+type History []Restore
+
+// Restore is the first start of the topic server on a backup.
+type Restore struct {
+	// ID is above 0, and rises with the time of the restore. It differs each time that the same backup is restored.
+	ID uint64 `json:"id,string"`
+	// Saved is when the backup was made, or an earlier time if that is unknown.
+	Saved int64 `json:"saved_ms"`
+	// Restored is when the server started on the backup.
+	Restored int64 `json:"restored_ms"`
+	// Topics holds the topics of the backup, by absolute path. Topics that were never written to are missing.
+	Topics map[string]Topic `json:"topics"`
+}
+
+// Topic is a topic as it was in a backup.
+type Topic struct {
+	// Created is the topic's ydb.TopicID.
+	Created string `json:"created"`
+	// Ends holds the end offset of each partition, by partition ID.
+	Ends []int64 `json:"ends"`
+}
+
+// Before returns the ID of the last restore before a message was written, or 0 if there was none. created is the
+// topic's ydb.TopicID, or "" if that is unknown.
+func (h History) Before(topic, created string, partition, offset int64) uint64 {
+	for _, r := range slices.Backward(h) {
+		t := r.Topics[topic]
+		sameTopic := created == "" || created == t.Created
+		hasPartition := partition >= 0 && partition < int64(len(t.Ends))
+		if !sameTopic || !hasPartition || offset >= t.Ends[partition] {
+			return r.ID
+		}
+	}
+	return 0
+}
+
+// ExpiredUpTo returns the latest sent time of a message that has expired at now. For one retention period after a
+// restore, only the messages that had expired when the backup was made count as expired.
+func (h History) ExpiredUpTo(now, retention int64) int64 {
+	sent := now - retention
+	for _, r := range slices.Backward(h) {
+		if sent < r.Restored {
+			sent = min(sent, r.Saved-retention)
+		}
+	}
+	return sent
+}
+
+// ExpiresAt returns when a message expires. It is the inverse of ExpiredUpTo.
+func (h History) ExpiresAt(sent, retention int64) int64 {
+	for _, r := range h {
+		if sent+retention > r.Saved {
+			sent = max(sent, r.Restored)
+		}
+	}
+	return sent + retention
+}
