@@ -26,6 +26,14 @@ type Topic struct {
 	Ends []int64 `json:"ends"`
 }
 
+// Last returns the ID of the last restore, or 0.
+func (h History) Last() uint64 {
+	if len(h) == 0 {
+		return 0
+	}
+	return h[len(h)-1].ID
+}
+
 // Before returns the ID of the last restore before a message was written, or 0 if there was none. created is the
 // topic's ydb.TopicID, or "" if that is unknown.
 func (h History) Before(topic, created string, partition, offset int64) uint64 {

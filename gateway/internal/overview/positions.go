@@ -12,13 +12,17 @@ import (
 	"sqsgate/gateway/internal/operator"
 )
 
+// positionsScope identifies the queue in a token of positions. It changes with each restore, after which other messages
+// can have the same positions.
+func positionsScope(q *broker.Queue) uint64 { return q.Incarnation ^ q.Restores.Last() }
+
 // positionsOf returns the partitions and offsets of the messages, of which there must be at most admin.MaxMessageLimit.
 func positionsOf(q *broker.Queue, entries []broker.PageEntry) operator.Positions {
 	list := make([]operator.Position, len(entries))
 	for i := range entries {
 		list[i] = entries[i].Message.Position()
 	}
-	return operator.NewPositions(q.Incarnation, list)
+	return operator.NewPositions(positionsScope(q), list)
 }
 
 // parsePositions decodes a token of message positions, and drops those that earlier pages of the query
@@ -28,8 +32,8 @@ func parsePositions(q *broker.Queue, token string, query *admin.MessageQuery) (o
 	switch {
 	case err != nil:
 		return positions, invalidQuery("positions is %.64q, but %v", token, err)
-	case positions.Incarnation != q.Incarnation:
-		return positions, invalidQuery("positions belongs to another queue, or to an earlier queue of this name")
+	case positions.Incarnation != positionsScope(q):
+		return positions, invalidQuery("positions belongs to another queue, or to an earlier queue of this name, or predates a restore")
 	}
 	cursor, err := parsePageToken(q, query)
 	if len(cursor) > 0 {

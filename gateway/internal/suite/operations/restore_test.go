@@ -16,6 +16,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"sqsgate/gateway/admin"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
@@ -245,6 +246,25 @@ func TestRestoreKeepsOnlyTheHandlesOfSavedMessages(t *testing.T) {
 			})
 		}
 	}
+}
+
+// An operator has selected a message, and confirms its deletion only after a restore.
+func TestRestoreRejectsAnEarlierSelection(t *testing.T) {
+	runRestorable(t, func(t *testing.T, r *restorable) {
+		r.CreateQueue("q", nil)
+		backup := r.backUp()
+		r.send("q", "lost")
+		selected := r.PreviewPositions("q", admin.MessageQuery{})
+
+		r.restore(backup, time.Second)
+		r.send("q", "new")
+		if w := r.AdminDo(admin.Options{}, http.MethodPost, "q/messages/delete?positions="+selected[0]); w.Code != http.StatusBadRequest {
+			t.Fatalf("the deletion returned %d %s, want 400", w.Code, w.Body)
+		}
+
+		selected = r.PreviewPositions("q", admin.MessageQuery{})
+		r.WantEdit("q", "delete?positions="+selected[0], admin.EditResult{Matched: 1, Changed: 1})
+	})
 }
 
 func TestRestoreRepeatsNoIdentityOfDeadLettersAndPublications(t *testing.T) {
