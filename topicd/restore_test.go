@@ -142,6 +142,19 @@ func TestRestoreRejectsEveryEarlierClient(t *testing.T) {
 	})
 }
 
+func TestRestoreForgetsOnlyDroppedTopics(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ts := startOnDisk(t, markedCopy(t))
+		history := ts.restoresOf(t)
+		history[0].Topics["/local/dropped"] = restoredTopic{Created: "1/2", Ends: []int64{1}}
+
+		kept := ts.withRestore(history, time.Time{})[0].Topics
+		if len(kept) != 1 || !slices.Equal(kept["/local/t"].Ends, []int64{3}) {
+			t.Errorf("the earlier record keeps %v, want only t", kept)
+		}
+	})
+}
+
 // A mark that stayed would make every restart a restore.
 func TestServerDoesNotStartWithAMarkThatItCannotRemove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
