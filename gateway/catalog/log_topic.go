@@ -57,7 +57,7 @@ func (c *Catalog) ensureLog(ctx context.Context) error {
 		return retryChanging(err)
 	}
 	c.logKept.Store(int64(ydb.KeptFor(topic, logConsumer)))
-	return nil
+	return c.loadRestores(ctx, topic)
 }
 
 // topicMaker adapts scheme.Client for ydb.TopicMaker.

@@ -43,10 +43,9 @@ func (q *Queue) MessageID(database string, partition, offset int64) string {
 	return codec.SaltedMessageID(database, q.Topic, q.IDSalt^q.restoreBefore(partition, offset), partition, offset)
 }
 
-// SequenceNumber returns the SequenceNumber of the message at an offset of the queue's topic, given the number that
-// its position alone yields.
-func (q *Queue) SequenceNumber(number string, partition, offset int64) string {
-	return codec.RestoredSequenceNumber(q.restoreBefore(partition, offset), number)
+// SequenceNumber returns the SequenceNumber of the message at an offset of the queue's topic.
+func (q *Queue) SequenceNumber(partition, offset int64) string {
+	return codec.RestoredSequenceNumber(q.restoreBefore(partition, offset), codec.UniqueSequenceNumber(partition, offset))
 }
 
 func (q *Queue) restoreBefore(partition, offset int64) uint64 {

@@ -42,7 +42,7 @@ var layers = []layer{
 	{"consumer/internal/dedup", []string{"consumer/lease", "internal/clock"}, "the keys and the window of FIFO sends; it knows no owner, log or journal"},
 	{"consumer/internal/topology", nil, "the pure description of a topic's partitions"},
 	{"consumer/journal", []string{"consumer/lease", "internal"}, "the log of a queue's state"},
-	{"consumer/lease", []string{"consumer/internal/fairness", "internal/format"}, "the pure state machine of a partition"},
+	{"consumer/lease", []string{"consumer/internal/fairness", "internal/format", "internal/restores"}, "the pure state machine of a partition"},
 	{"partition", []string{"partition", "codec", "internal"}, "writing to the partitions of a topic"},
 	{"cluster", []string{"members", "codec", "internal"}, "this process as one of several gateways"},
 	{"members", []string{"internal/shard"}, "the pure view of the gateways"},
@@ -86,6 +86,7 @@ var layers = []layer{
 	{"internal/testserver", []string{"codec", "topicd", "internal/testcheck", "internal/testsize", "internal/ydb"}, "only for tests"},
 	{"internal/testsize", []string{"internal/testcheck"}, "only for tests"},
 	{"internal/format", nil, "a leaf"},
+	{"internal/restores", nil, "a leaf"},
 	{"internal/human", nil, "a leaf"},
 	{"internal/definition", nil, "a leaf"},
 	{"internal/native", nil, "a leaf"},
@@ -236,11 +237,11 @@ func TestPureCore(t *testing.T) {
 	allowed := []string{
 		"bytes", "cmp", "container/heap", "crypto/md5", "encoding/binary", "errors", "fmt", "hash", "hash/crc32", "hash/maphash", "iter",
 		"maps", "math", "math/big", "math/bits", "slices", "sort", "strconv", "strings", "time", module + "/internal/format",
-		module + "/consumer/internal/fairness",
+		module + "/consumer/internal/fairness", module + "/internal/restores",
 	}
 	found := 0
 	for _, s := range tree(t) {
-		purePackage := slices.Contains([]string{"consumer/lease", "consumer/internal/fairness", "consumer/internal/topology", "internal/format"}, s.pkg)
+		purePackage := slices.Contains([]string{"consumer/lease", "consumer/internal/fairness", "consumer/internal/topology", "internal/format", "internal/restores"}, s.pkg)
 		pure := purePackage || s.path == "partition/map.go" || s.path == "partition/hash.go"
 		if s.test || !pure {
 			continue

@@ -177,7 +177,7 @@ func (b *Broker) messageID(q *Queue, at consumer.Position, m *codec.Message) str
 	if m.MessageID != "" {
 		return m.MessageID
 	}
-	return codec.SaltedMessageID(b.Database, q.Topic, q.IDSalt, at.Partition, at.Offset)
+	return q.MessageID(b.Database, at.Partition, at.Offset)
 }
 
 // plainBody decompresses a body if possible, and describes it. cost is how many bytes the decoder
