@@ -108,6 +108,25 @@ func Decode(body, encoding string) ([]byte, error) {
 // Decode is like the function [Decode], but uses the Decoder's options.
 func (d *Decoder) Decode(body, encoding string) ([]byte, error) {
 	out, err := d.decode(body, encoding)
+	return d.result(out, encoding, err)
+}
+
+// Decompress is like [Decoder.Decode], but takes the stored bytes of a [Record.Compressed] record instead of their base64
+// text. It does not modify them.
+func (d *Decoder) Decompress(stored []byte, encoding string) ([]byte, error) {
+	if !d.decompresses(encoding) {
+		return nil, unknownEncoding(encoding)
+	}
+	if encoding == encodingZstd {
+		stored = bytes.Clone(stored) // unzstd modifies its input
+	}
+
+	out, err := d.decompress(stored, encoding)
+	return d.result(out, encoding, err)
+}
+
+// result wraps the error of a decoding in one of the exported errors.
+func (d *Decoder) result(out []byte, encoding string, err error) ([]byte, error) {
 	switch {
 	case err == nil:
 		return out, nil
@@ -121,7 +140,6 @@ func (d *Decoder) Decode(body, encoding string) ([]byte, error) {
 }
 
 func (d *Decoder) decode(body, encoding string) ([]byte, error) {
-	custom := d.custom[encoding]
 	switch {
 	case encoding == "":
 		if len(body) > d.limit {
@@ -130,13 +148,23 @@ func (d *Decoder) decode(body, encoding string) ([]byte, error) {
 		return []byte(body), nil
 	case encoding == encodingBase64:
 		return unbase64(body, d.limit)
-	case custom == nil && !builtIn(encoding) && encoding != encodingLZ4:
+	case !d.decompresses(encoding):
 		return nil, unknownEncoding(encoding)
 	}
 	stored, err := storedBytes(body)
 	if err != nil {
 		return nil, err
 	}
+	return d.decompress(stored, encoding)
+}
+
+// decompresses reports whether decompress supports an encoding.
+func (d *Decoder) decompresses(encoding string) bool {
+	return d.custom[encoding] != nil || encoding == encodingLZ4 || (builtIn(encoding) && encoding != encodingBase64)
+}
+
+func (d *Decoder) decompress(stored []byte, encoding string) ([]byte, error) {
+	custom := d.custom[encoding]
 	switch {
 	case custom != nil:
 		return d.readCustom(custom, stored)
@@ -146,8 +174,8 @@ func (d *Decoder) decode(body, encoding string) ([]byte, error) {
 			return nil, ErrTooLarge
 		}
 		return inner, err
-	case len(stored) == 0: // no compressor produces empty output
-		return nil, io.ErrUnexpectedEOF
+	case len(stored) == 0: // Some compressors write nothing for an empty message.
+		return []byte{}, nil
 	}
 	switch encoding {
 	case encodingGzip:

@@ -30,6 +30,9 @@ type Record struct {
 	ProducerID string
 }
 
+// Compressed reports whether a writer has compressed the data, or encoded it with a custom codec.
+func (r *Record) Compressed() bool { return r.Codec != 0 && r.Codec != Raw && r.Codec != Envelope }
+
 // Attribute is one SQS message attribute. Value holds the UTF-8 text of String
 // and Number attributes and the raw bytes of Binary ones.
 type Attribute struct {
