@@ -3,6 +3,7 @@ package codec
 import (
 	"errors"
 	"strings"
+	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
@@ -25,7 +26,8 @@ const (
 const (
 	// maxAttributes limits the attributes accepted from other writers' records. SQS
 	// itself allows ten.
-	maxAttributes    = 100
+	maxAttributes = 100
+	// These two limits count characters, as SendMessage does.
 	maxAttributeName = 256
 	maxAttributeType = 256
 )
@@ -124,8 +126,8 @@ func decodeAttribute(b []byte) (Attribute, error) {
 	if err != nil {
 		return Attribute{}, err
 	}
-	validName := len(name) > 0 && len(name) <= maxAttributeName && ValidBody(name)
-	validType := len(dataType) <= maxAttributeType && ValidBody(dataType)
+	validName := len(name) > 0 && utf8.RuneCount(name) <= maxAttributeName && ValidBody(name)
+	validType := utf8.RuneCount(dataType) <= maxAttributeType && ValidBody(dataType)
 	if !validName || !validType {
 		return Attribute{}, errBadAttributes
 	}

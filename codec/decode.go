@@ -1,13 +1,22 @@
 package codec
 
-// Decode converts any topic record to an SQS message.
+// Decode converts any topic record to an SQS message. Receives, searches and SNS topics all see records through it.
 //
 // A Raw body of valid SQS characters is returned as text. Any other body is returned as
-// base64 of the stored bytes, and BodyEncoding names their format. Invalid metadata items
+// base64 of the stored bytes, and BodyEncoding names their format. The writer's own metadata
+// items become attributes, unless OmitHeaders is set. Invalid metadata items
 // are skipped; problems counts them, plus one for a corrupt envelope. GroupID is the
 // record's own group; [Header.Group] adds the fallback to the producer ID. The result may
 // alias r.Data and r.Metadata.
 func (e Encodings) Decode(r Record) (m Message, problems int) {
+	m, problems = e.decodeWithoutHeaders(r)
+	if !e.OmitHeaders {
+		m.Attributes = appendHeaders(m.Attributes, r.Metadata)
+	}
+	return m, problems
+}
+
+func (e Encodings) decodeWithoutHeaders(r Record) (m Message, problems int) {
 	m.DelaySeconds = -1
 	for i := range r.Metadata {
 		if !m.parseItem(&r.Metadata[i]) {

@@ -27,9 +27,12 @@ const (
 	maxEncodingName = 64
 )
 
-// Encodings maps codec numbers to BodyEncoding values. The zero value names the Topic
-// API's standard codecs and formats other numbers in decimal.
+// Encodings says how records are presented as SQS messages. It maps codec numbers to BodyEncoding values. The zero value
+// names the Topic API's standard codecs and formats other numbers in decimal.
 type Encodings struct {
+	// OmitHeaders keeps a Topic API writer's own metadata items out of the message attributes.
+	OmitHeaders bool
+
 	custom map[int32]string
 }
 

@@ -17,13 +17,38 @@ const (
 // hold reserves memory for a message that is being delivered, and reports whether there was room.
 func (pl *partitionLoop) hold(c *call, m *ydb.Message) bool {
 	n := heldFactor * int64(len(m.Data))
-	switch {
-	case c.held+n <= exemptBytes:
-		pl.memory.charge(n)
-	case !pl.memory.take(n):
+	if !reserveReceived(pl.memory, c.held, n) {
 		return false
 	}
 	c.held += n
+	return true
+}
+
+// HoldDecoded reserves memory for a decompressed body of a response, and reports whether there was room. Free frees it
+// together with the response's messages, of which there must be at least one.
+func (c *Consumer) HoldDecoded(response []Received, body []byte) bool {
+	var held int64
+	for i := range response {
+		held += response[i].held
+	}
+
+	n := int64(cap(body)) + (heldFactor-1)*int64(len(body))
+	if !reserveReceived(c.memory, held, n) {
+		return false
+	}
+	response[0].held += n
+	return true
+}
+
+// MaxResponseBytes returns the limit on the encoded size of the messages in one response.
+func (c *Consumer) MaxResponseBytes() int64 { return c.opts.MaxAnswerBytes }
+
+// reserveReceived reserves n more bytes for a receive that holds some already, and reports whether there was room.
+func reserveReceived(memory *budget, held, n int64) bool {
+	if held+n > exemptBytes {
+		return memory.take(n)
+	}
+	memory.charge(n)
 	return true
 }
 

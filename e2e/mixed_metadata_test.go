@@ -20,7 +20,7 @@ import (
 func TestMetadataArrivesAsAttributes(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	f := newFleet(t, "--receive-metadata-attributes")
+	f := newFleet(t)
 	client := f.at("a")
 
 	dead, err := client.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: aws.String("dead"), Attributes: attributes{"VisibilityTimeout": "0"}})

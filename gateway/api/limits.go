@@ -1,5 +1,7 @@
 package api
 
+import "sqsgate/codec"
+
 // Limits of SQS. Sizes are in bytes of UTF-8, times in seconds.
 const (
 	MaxMessageBytes  = 1 << 20 // also the limit of a whole batch; 256 KiB until 2025-08
@@ -13,7 +15,7 @@ const (
 	MaxVisibilitySeconds   = 43200
 	MinRetentionSeconds    = 60
 	MaxRetentionSeconds    = 1209600
-	MaxMessageAttributes   = 10
+	MaxMessageAttributes   = codec.MaxSentAttributes
 	MaxAttributeNameLength = 256
 	MaxGroupIDLength       = 128
 	MaxQueueNameLength     = 80

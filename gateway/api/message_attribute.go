@@ -4,7 +4,6 @@ import (
 	"math"
 	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"sqsgate/codec"
@@ -37,26 +36,19 @@ func checkAttributes(attributes []Attribute) error {
 // ValidAttributeName reports whether a send accepts the name for a message attribute.
 func ValidAttributeName(name string) bool { return checkAttributeName(name) == nil }
 
-// checkAttributeName follows AWS's behavior rather than its documentation:
-// non-ASCII letters are accepted.
 func checkAttributeName(name string) error {
-	lower := strings.ToLower(name)
-	switch {
-	case name == "":
+	switch codec.CheckAttributeName(name) {
+	case codec.NameEmpty:
 		return Errorf(InvalidParameterValue, "Message (user) attribute name must not be empty.")
-	case utf8.RuneCountInString(name) > MaxAttributeNameLength:
+	case codec.NameTooLong:
 		return Errorf(InvalidParameterValue, "Message (user) attribute name must be shorter than 256 bytes.")
-	case strings.HasPrefix(lower, "aws.") || strings.HasPrefix(lower, "amazon."):
+	case codec.NameReserved:
 		return Errorf(InvalidParameterValue, "You can't use message attribute names beginning with 'AWS.' or 'Amazon.'. These strings are reserved for internal use.")
-	case strings.HasPrefix(name, ".") || strings.HasSuffix(name, ".") || strings.Contains(name, ".."):
+	case codec.NameMisplacedPeriod:
 		return Errorf(InvalidParameterValue, "Message (user) attribute name '%s' must not start or end with a period, or have periods in succession.", name)
-	}
-	for _, r := range name {
-		punctuation := r == '_' || r == '-' || r == '.'
-		allowed := unicode.IsLetter(r) || unicode.IsDigit(r) || punctuation
-		if r == utf8.RuneError || !allowed {
-			return Errorf(InvalidParameterValue, "Message (user) attribute name '%s' is invalid. It can contain A-Z, a-z, 0-9, underscore (_), hyphen (-), and period (.) characters.", name)
-		}
+	case codec.NameInvalidCharacter:
+		return Errorf(InvalidParameterValue, "Message (user) attribute name '%s' is invalid. It can contain A-Z, a-z, 0-9, underscore (_), hyphen (-), and period (.) characters.", name)
+	case codec.NameValid:
 	}
 	return nil
 }

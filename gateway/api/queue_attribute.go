@@ -40,6 +40,7 @@ const (
 	AttrTopicRetention           = "YdbTopicRetentionSeconds"
 	AttrShards                   = "YdbShards"
 	AttrDefaultGroup             = "YdbDefaultGroup"
+	AttrDecodeBodies             = "YdbDecodeBodies"
 
 	// GroupProducer and GroupSingle are the values of AttrDefaultGroup.
 	GroupProducer = "producer"
@@ -116,6 +117,8 @@ func ruleOf(name string) (attrRule, bool) {
 		return attrRule{kind: attrInt, min: 1, max: MaxShards, value: "1", onRequest: true}, true
 	case AttrDefaultGroup:
 		return attrRule{kind: attrEnum, enum: []string{GroupProducer, GroupSingle}, fifo: true, value: GroupProducer, onRequest: true}, true
+	case AttrDecodeBodies:
+		return attrRule{kind: attrBool, value: "false", onRequest: true}, true
 	case AttrPartitionWriteSpeedBytes:
 		return attrRule{kind: attrInt, min: 1, max: 1 << 40, onRequest: true}, true
 	case AttrTopicRetention:
@@ -131,7 +134,7 @@ func QueueAttributeNames() []string {
 		AttrFifoQueue, AttrContentBased, AttrDeduplicationScope, AttrThroughputLimit,
 		AttrPolicy, AttrRedrivePolicy, AttrRedriveAllowPolicy, AttrKmsKey, AttrKmsReuse, AttrManagedSSE,
 	}
-	return slices.Concat(ofSQS, TopicSettingNames(), []string{AttrShards, AttrDefaultGroup})
+	return slices.Concat(ofSQS, TopicSettingNames(), []string{AttrShards, AttrDefaultGroup, AttrDecodeBodies})
 }
 
 // TopicSettingNames returns the attributes that are settings of a YDB topic. They apply to all queues and SNS topics on

@@ -138,7 +138,7 @@ func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) 
 		Attributes:       []operator.MessageAttribute{},
 		Producer:         got.Record.ProducerID,
 	}
-	out.Metadata, out.MetadataOmitted = otherMetadata(got.Record.Metadata, q.FIFO)
+	out.Metadata, out.MetadataOmitted = otherMetadata(got.Record.Metadata, m.Attributes, q.FIFO)
 	switch origin := codec.OriginOf(got.Record); {
 	case origin != codec.Origin{}:
 		out.DeadLetterSubscription = origin.Subscription

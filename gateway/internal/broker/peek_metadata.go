@@ -1,7 +1,9 @@
 package broker
 
 import (
+	"bytes"
 	"encoding/base64"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -18,10 +20,11 @@ const (
 
 // otherMetadata returns a record's metadata items (like Kafka headers) that are not already shown as SQS fields. It
 // also returns how many it has omitted to stay within peekMetadataBytes.
-func otherMetadata(items []codec.Item, fifo bool) (shown []operator.MetadataItem, omitted int) {
+func otherMetadata(items []codec.Item, attributes []codec.Attribute, fifo bool) (shown []operator.MetadataItem, omitted int) {
 	room := peekMetadataBytes
 	for _, item := range items {
-		if shownElsewhere(item, fifo) {
+		isItem := func(a codec.Attribute) bool { return a.Name == item.Key && bytes.Equal(a.Value, item.Value) }
+		if slices.ContainsFunc(attributes, isItem) || shownElsewhere(item, fifo) {
 			continue
 		}
 
@@ -50,7 +53,7 @@ func shownElsewhere(item codec.Item, fifo bool) bool {
 		return true
 	}
 
-	m, _ := codec.Encodings{}.Decode(codec.Record{Metadata: []codec.Item{item}})
+	m, _ := codec.Encodings{OmitHeaders: true}.Decode(codec.Record{Metadata: []codec.Item{item}})
 	if m.DeduplicationID != "" {
 		return fifo
 	}

@@ -47,6 +47,7 @@ func editableAttributes(fifo bool) []attributeGroup {
 		field(api.AttrDelaySeconds, "seconds", "How long "+delayed+" stays hidden after it was sent. 0 to 900 seconds."),
 		field(api.AttrWait, "seconds", "How long a receive waits for a message by default. 0 to 20 seconds."),
 		field(api.AttrMaximumMessageSize, "bytes", "The largest message that can be sent, with its attributes. 1,024 to 1,048,576 bytes."),
+		field(api.AttrDecodeBodies, "choice", "Deliver the compressed messages of Topic API writers decompressed, instead of as base64.", "false", "true"),
 	}}, {Title: "Redrive policy", Attributes: []attribute{
 		field(fieldDeadLetterQueue, "text", "The queue that gets messages that were received too often. Empty means none."),
 		field(fieldMaxReceiveCount, "number", "How often a message can be received before it is moved there. 1 to 1,000."),

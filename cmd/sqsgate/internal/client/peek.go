@@ -235,6 +235,12 @@ func printMessage(out *bytes.Buffer, m *admin.Message) {
 	for _, a := range m.Attributes {
 		field("Attribute", fmt.Sprintf("%s (%s) = %s", a.Name, a.Type, a.Value))
 	}
+	for _, item := range m.Metadata {
+		if item.Base64 {
+			item.Key += " (base64)"
+		}
+		field("Other metadata", item.Key+" = "+item.Value)
+	}
 	field("Body", describeBody(&m.Body))
 	for line := range strings.Lines(human.Lines(m.Body.Text) + hex.Dump(m.Body.Binary)) {
 		out.WriteString("  | " + strings.TrimSuffix(line, "\n") + "\n")

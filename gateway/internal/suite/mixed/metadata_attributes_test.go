@@ -46,7 +46,7 @@ func TestMetadataAttributes(t *testing.T) {
 	enveloped := []codec.Attribute{{Name: "a", DataType: "String", Value: []byte(long)}}
 	two := []codec.Item{item("b", "2"), item("a", "1")}
 
-	teststack.Run(t, teststack.Options{Gateway: func(o *gateway.Options) { o.MetadataAttributes = true }}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		for _, c := range []struct {
 			name, asked string
 			own         []codec.Attribute
@@ -70,9 +70,9 @@ func TestMetadataAttributes(t *testing.T) {
 	})
 }
 
-func TestMetadataAttributesAreOffByDefault(t *testing.T) {
+func TestMetadataAttributesCanBeTurnedOff(t *testing.T) {
 	t.Parallel()
-	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Gateway: func(o *gateway.Options) { o.Encodings.OmitHeaders = true }}, func(t *testing.T, s *teststack.Stack) {
 		if got := receiveRecord(s, "orders", "All", nil, []codec.Item{item("a", "1")}); got != "" {
 			t.Errorf("the attributes are %q, want none", got)
 		}
