@@ -29,6 +29,10 @@ type Options struct {
 	// the server already knows the producer IDs; a YDB cluster needs a transaction to register each new
 	// one. If it is empty, every process startup uses new IDs.
 	Name string
+	// Application means that the pool belongs to a Topic API application, not to a gateway. Queues can then tell its
+	// messages from SQS sends by their producer IDs. It uses at most two sessions per partition, because they share the
+	// application's connection. A message that the server skips as a duplicate succeeds at once, with the offset -1.
+	Application bool
 	// NewIDs limits how many sessions may be registering a new producer ID at once, which is expensive for a YDB
 	// cluster. A session counts until it opens, but for at most a second. A failed one counts for the whole second.
 	// Above the limit, [Lanes] waits, and other producers write without an ID for now. 0 means unlimited.

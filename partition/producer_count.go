@@ -40,13 +40,13 @@ func (t *topic) shouldSplit(keys span) bool {
 // YDB splits only a partition with several producers. If no split is wanted, one producer is better, because it writes
 // larger batches. If a split is allowed later, that producer dominates YDB's statistics for balanceSpan, and YDB would
 // split the key range right next to it. So only the two producers in the middle of the range are used during that time,
-// which gives an even split.
+// which gives an even split. An application's pool never uses more than those two.
 func (w *writer) producersToUse() []*producer {
 	middle := len(w.producers) / 2
 	switch {
 	case !w.topic.shouldSplit(w.span):
 		return w.producers[middle : middle+1]
-	case time.Since(w.singleUntil) < balanceSpan:
+	case w.topic.pool.opts.Application, time.Since(w.singleUntil) < balanceSpan:
 		return w.producers[max(0, middle-1) : middle+1]
 	}
 	return w.producers

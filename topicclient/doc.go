@@ -1,0 +1,53 @@
+// Package topicclient writes and reads the topic of an sqsgate queue through YDB's Topic API, so that SQS clients and
+// Topic API clients see the same bodies, message groups and attributes. It uses the application's ydb-go-sdk driver,
+// and needs no gateway.
+//
+//	w, err := topicclient.OpenWriter(ctx, topicclient.WriterOptions{Driver: db, Topic: "orders.fifo", Compression: topicclient.Zstd})
+//	if err != nil {
+//		return err
+//	}
+//	defer w.Close(ctx)
+//	return w.Write(ctx, topicclient.Message{
+//		Body:       []byte(`{"status":"paid"}`),
+//		GroupID:    "customer-17",
+//		Attributes: map[string]string{"tenant": "acme"},
+//	})
+//
+// # Writing
+//
+// [Writer.Write] blocks until its messages are durable, so there is nothing to flush. Keep one Writer for each topic.
+// For throughput, pass many messages to one call, or call Write from many goroutines, whose messages share requests.
+//
+// A Writer puts each group into the partition that a gateway chooses for it, and keeps the group's order through splits
+// and reconnections. It has at most two write sessions for each partition, which is enough to make a saturated partition
+// split. Every session names its partition, so it cannot crash a node of YDB before 26.3.
+//
+// A Writer keeps about half a second of a partition's write quota in flight, or one message if that is larger. The other
+// messages wait in their calls of Write, so SQS senders do not wait behind a long backlog.
+//
+// Attributes are stored in metadata. If they exceed YDB's limit of 4,096 bytes, they are stored together with the body
+// in an envelope, which is never compressed.
+//
+// # Failures
+//
+// After a broken session or a split, a Writer reads the partition to find out which messages were stored, and resends
+// only the others. Its YDB user therefore needs permission to describe and read the topic, as well as to write it.
+//
+// Write retries until its context ends, so give it a deadline that outlasts the outages that you want to survive. If
+// it fails, its messages may be stored or not, unless the error matches [ErrNotWritten]. To repeat the call without a
+// duplicate, give each message a DeduplicationID. A FIFO queue then drops a repetition that arrives within five minutes,
+// unless the partition has split in between.
+//
+// # Reading
+//
+// Start the SDK's reader with [ReaderDecoders] and a consumer of your own, and pass each message to [Consumer.Decode].
+// It returns the uncompressed body, the group and the attributes, whoever has written the message.
+//
+// A redrive or a replay appends a copy of a message to the topic, and every consumer reads that copy. [Received] says
+// whether the copy is meant for another consumer, and whether yours may skip it.
+//
+// # Goroutines
+//
+// An open Writer has one goroutine, and two more for each session. An unused session ends after five minutes.
+// [Writer.Close] waits for them all. The package changes no process-wide state, and leaves the driver open.
+package topicclient
