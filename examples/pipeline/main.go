@@ -1,6 +1,6 @@
-// Command pipeline mixes the Topic API and SQS on one queue. It writes a raw, a gzip and a zstd message with the
-// YDB SDK, sends a fourth with the AWS SDK, and reads all four through the Topic API. They stay in the queue
-// for SQS clients to receive.
+// Command pipeline mixes the Topic API and SQS on one queue. It writes a raw, a gzip and a zstd message with
+// package topicclient, sends a fourth with the AWS SDK, and reads all four through the Topic API. They stay in the
+// queue for SQS clients to receive.
 //
 //	pipeline -sqs http://127.0.0.1:9324 -ydb grpc://127.0.0.1:2136/local
 package main
@@ -10,21 +10,19 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
-	"github.com/klauspost/compress/zstd"
 	"github.com/ydb-platform/ydb-go-sdk/v3"
 	"github.com/ydb-platform/ydb-go-sdk/v3/config"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
-	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicwriter"
 	"google.golang.org/grpc"
+
+	"sqsgate/topicclient"
 )
 
 const (
@@ -73,14 +71,14 @@ func run(endpoint, database string) error {
 	}
 
 	for _, m := range []struct {
-		codec topictypes.Codec
-		body  string
+		compression topicclient.Compression
+		body        string
 	}{
-		{topictypes.CodecRaw, "hello in plain text"},
-		{topictypes.CodecGzip, "hello in gzip"},
-		{topictypes.CodecZstd, "hello in zstd"},
+		{topicclient.Uncompressed, "hello in plain text"},
+		{topicclient.Gzip, "hello in gzip"},
+		{topicclient.Zstd, "hello in zstd"},
 	} {
-		if err := write(ctx, db, m.codec, m.body); err != nil {
+		if err := write(ctx, db, m.compression, m.body); err != nil {
 			return fmt.Errorf("writing %q: %w", m.body, err)
 		}
 		fmt.Println("Topic API wrote:", m.body)
@@ -114,51 +112,42 @@ func addConsumer(ctx context.Context, db *ydb.Driver) error {
 	return db.Topic().Alter(ctx, name, topicoptions.AlterWithAddConsumers(added))
 }
 
-// write stores one message, which the SDK compresses with the codec. A real program keeps its writer open.
-func write(ctx context.Context, db *ydb.Driver, codec topictypes.Codec, body string) error {
-	writer, err := db.Topic().StartWriter(name,
-		// The producer ID chooses the partition, so this puts the group where SQS senders put it.
-		// Before YDB 26.3, such a writer can crash a YDB node during a split; see docs/ydb.md#versions.
-		topicoptions.WithWriterProducerID(group),
-		topicoptions.WithWriterCodec(codec),
-		// The SDK has only raw and gzip built in.
-		topicoptions.WithWriterAddEncoder(topictypes.CodecZstd, func(w io.Writer) (io.WriteCloser, error) { return zstd.NewWriter(w) }),
-		topicoptions.WithWriterWaitServerAck(true),
-	)
+// write stores one message. A real program keeps its writer open.
+func write(ctx context.Context, db *ydb.Driver, compression topicclient.Compression, body string) error {
+	writer, err := topicclient.OpenWriter(ctx, topicclient.WriterOptions{Driver: db, Topic: name, Compression: compression})
 	if err != nil {
 		return err
 	}
 	defer writer.Close(ctx)
-	return writer.Write(ctx, topicwriter.Message{
-		Data:     strings.NewReader(body),
-		Metadata: map[string][]byte{"__key": []byte(group)}, // SQS clients see it as MessageGroupId.
-	})
+	return writer.Write(ctx, topicclient.Message{Body: []byte(body), GroupID: group})
 }
 
 // read prints the topic's messages up to the one that was sent with SQS. Its commits do not affect the queue.
 func read(ctx context.Context, db *ydb.Driver) error {
 	reader, err := db.Topic().StartReader(consumer, topicoptions.ReadTopic(name),
-		topicoptions.WithAddDecoder(topictypes.CodecZstd, func(r io.Reader) (io.Reader, error) { return zstd.NewReader(r) }),
+		topicclient.ReaderDecoders(),
 		topicoptions.WithReaderCommitMode(topicoptions.CommitModeSync),
 	)
 	if err != nil {
 		return err
 	}
 	defer reader.Close(ctx)
+
+	analytics := topicclient.Consumer{Driver: db, Name: consumer}
 	for {
-		m, err := reader.ReadMessage(ctx)
+		stored, err := reader.ReadMessage(ctx)
 		if err != nil {
 			return err
 		}
-		body, err := io.ReadAll(m)
+		m, err := analytics.Decode(stored)
 		if err != nil {
 			return err
 		}
-		fmt.Printf("Topic API read: %q of group %q\n", body, m.Metadata["__key"])
-		if err := reader.Commit(ctx, m); err != nil {
+		fmt.Printf("Topic API read: %q of group %q\n", m.Body, m.GroupID)
+		if err := reader.Commit(ctx, stored); err != nil {
 			return err
 		}
-		if string(body) == sqsBody {
+		if string(m.Body) == sqsBody {
 			return nil
 		}
 	}

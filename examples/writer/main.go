@@ -1,10 +1,10 @@
-// Command writer writes the lines of its input to a topic with the YDB SDK. It puts each group into the
+// Command writer writes the lines of its input to a topic with package topicclient. It puts each group into the
 // partition that SQS senders use, so that a FIFO queue keeps the group's order.
 //
 // A line is a group, a space and a body. With -group, it is only a body.
 //
 //	echo 'customer-17 paid' | writer -topic orders.fifo
-//	echo 'paid' | writer -topic orders.fifo -group customer-17
+//	echo 'paid' | writer -topic orders.fifo -group customer-17 -compression zstd -attribute tenant=acme
 package main
 
 import (
@@ -19,98 +19,91 @@ import (
 
 	"github.com/ydb-platform/ydb-go-sdk/v3"
 	"github.com/ydb-platform/ydb-go-sdk/v3/config"
-	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicwriter"
 	"google.golang.org/grpc"
+
+	"sqsgate/topicclient"
 )
 
-// timeout bounds each call, because the SDK can wait without end. It leaves room for the SDK's backoff after a split.
+// timeout bounds each call, which would otherwise wait until an outage ends.
 const timeout = 30 * time.Second
 
-// A writer that has missed a split is replaced up to maxRestarts times for one line.
-const (
-	maxRestarts  = 10
-	restartPause = 500 * time.Millisecond
-)
+type options struct {
+	database, topic, group string
+	compression            topicclient.Compression
+	attributes             map[string]string
+}
 
 func main() {
-	database := flag.String("ydb", "grpc://127.0.0.1:2136/local", "address and database of the Topic API")
-	topic := flag.String("topic", "orders.fifo", "topic of an existing queue")
-	group := flag.String("group", "", "group of all messages (default: the first word of each line)")
+	o := options{attributes: map[string]string{"origin": "checkout"}}
+	flag.StringVar(&o.database, "ydb", "grpc://127.0.0.1:2136/local", "address and database of the Topic API")
+	flag.StringVar(&o.topic, "topic", "orders.fifo", "topic of an existing queue")
+	flag.StringVar(&o.group, "group", "", "group of all messages (default: the first word of each line)")
+	flag.Func("compression", "gzip or zstd (default: none)", o.setCompression)
+	flag.Func("attribute", "further attribute of all messages, as `name=value`; repeatable", o.addAttribute)
 	flag.Parse()
 
-	if err := run(*database, *topic, *group); err != nil {
+	if err := run(o); err != nil {
 		fmt.Fprintln(os.Stderr, "writer:", err)
 		os.Exit(1)
 	}
 }
 
-func run(database, topic, group string) error {
+func (o *options) setCompression(name string) error {
+	switch name {
+	case "gzip":
+		o.compression = topicclient.Gzip
+	case "zstd":
+		o.compression = topicclient.Zstd
+	default:
+		return errors.New("want gzip or zstd")
+	}
+	return nil
+}
+
+func (o *options) addAttribute(pair string) error {
+	name, value, found := strings.Cut(pair, "=")
+	if !found {
+		return errors.New("want name=value")
+	}
+	o.attributes[name] = value
+	return nil
+}
+
+func run(o options) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 
 	// Without this option, gRPC first waits for a DNS TXT record, and some DNS servers never respond to that query.
 	skipTXTLookup := config.WithGrpcOptions(grpc.WithDisableServiceConfig())
-	db, err := ydb.Open(ctx, database, ydb.With(skipTXTLookup))
+	db, err := ydb.Open(ctx, o.database, ydb.With(skipTXTLookup))
 	if err != nil {
 		return fmt.Errorf("connecting to the Topic API: %w", err)
 	}
 	defer withTimeout(db.Close)
 
-	out := &output{db: db, topic: topic, group: group}
-	defer out.close()
+	writer, err := topicclient.OpenWriter(ctx, topicclient.WriterOptions{Driver: db, Topic: o.topic, Compression: o.compression})
+	if err != nil {
+		return err
+	}
+	defer withTimeout(writer.Close)
 
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
-		err := out.write(lines.Text())
-		for restarts := 0; errors.Is(err, errNoPartition) && restarts < maxRestarts; restarts++ {
-			out.close()
-			time.Sleep(restartPause)
-			err = out.write(lines.Text())
-		}
-		if err != nil {
-			return fmt.Errorf("writing %q, which may be stored nevertheless: %w", lines.Text(), err)
+		message := o.message(lines.Text())
+		if err := withTimeout(func(ctx context.Context) error { return writer.Write(ctx, message) }); err != nil {
+			return fmt.Errorf("writing %q: %w", lines.Text(), err)
 		}
 		fmt.Println("stored:", lines.Text())
 	}
 	return lines.Err()
 }
 
-// output writes lines to a topic.
-type output struct {
-	db           *ydb.Driver
-	topic, group string
-	writer       *topicwriter.Writer // nil until the next write
-}
-
-func (o *output) write(line string) (err error) {
-	switch {
-	case o.writer != nil:
-	case o.group == "":
-		o.writer, err = startKeyedWriter(o.db, o.topic)
-	default:
-		o.writer, err = startGroupWriter(o.db, o.topic, o.group)
+func (o *options) message(line string) topicclient.Message {
+	group, body := o.group, line
+	if group == "" {
+		group, body, _ = strings.Cut(line, " ")
 	}
-	if err != nil {
-		return fmt.Errorf("starting the writer: %w", err)
-	}
-
-	return withTimeout(func(ctx context.Context) error { return o.writer.Write(ctx, parseLine(line, o.group)) })
-}
-
-func (o *output) close() {
-	if o.writer != nil {
-		_ = withTimeout(o.writer.Close) // Each write has waited for its own result.
-		o.writer = nil
-	}
-}
-
-func parseLine(line, group string) topicwriter.Message {
-	if group != "" {
-		return newMessage(group, line)
-	}
-
-	group, body, _ := strings.Cut(line, " ")
-	return newKeyedMessage(group, body)
+	return topicclient.Message{Body: []byte(body), GroupID: group, Attributes: o.attributes}
 }
 
 func withTimeout(call func(context.Context) error) error {
