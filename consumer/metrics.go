@@ -20,7 +20,8 @@ type metrics struct {
 	idle        prometheus.Counter
 	handedOff   prometheus.Counter
 
-	commitsStalled prometheus.Counter
+	commitsStalled   prometheus.Counter
+	writerDuplicates prometheus.Counter
 
 	idsThrottled prometheus.Counter
 	idsDropped   prometheus.Counter
@@ -86,6 +87,10 @@ func newMetrics(r prometheus.Registerer, unserved func() float64, aside *asideBu
 		misplaced: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_consumer_misplaced_messages_total",
 			Help: "Messages of FIFO queues and topics that were written to the wrong partition for their key, which can break the order of their groups. See docs/topic-api.md#choosing-a-partition.",
+		}),
+		writerDuplicates: auto.NewCounter(prometheus.CounterOpts{
+			Name: "sqsgate_consumer_topic_api_duplicates_total",
+			Help: "Messages of Topic API writers that a FIFO queue or topic has dropped, because they repeat a deduplication ID. See docs/topic-api.md#fifo-queues.",
 		}),
 		idle: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_consumer_idle_closed_total", Help: "Queues unloaded from memory because they were idle.",
