@@ -6,28 +6,20 @@ import (
 	"testing"
 )
 
-// The writers that the manual shows are those of examples/writer, which an end-to-end test runs.
-func TestWriterSnippetsAreTheExample(t *testing.T) {
-	var source []string
-	for _, file := range []string{"start.go", "message.go"} {
-		source = append(source, functionsOf(read(t, "../examples/writer/"+file))...)
+// The Go code of the page is that of examples/shop, which an end-to-end test runs.
+func TestTopicAPISnippetsAreInTheExample(t *testing.T) {
+	example := strings.ReplaceAll(read(t, "../examples/shop/write.go")+read(t, "../examples/shop/read.go"), "\t", "")
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read(t, "topic-api.md"), -1)
+	if len(blocks) == 0 {
+		t.Fatal("the page has no snippets")
 	}
 
-	_, section, _ := strings.Cut(read(t, "topic-api.md"), "\n## Write with the Topic API")
-	section, _, _ = strings.Cut(section, "\n## ")
-	var shown string
-	for _, block := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(section, -1) {
-		shown += block[1]
-	}
-
-	for _, function := range source {
-		if !strings.Contains(shown, function) {
-			t.Errorf("topic-api.md lacks this function of the example:\n%s", function)
+	for _, block := range blocks {
+		for part := range strings.SplitSeq(block[1], "// ...\n") {
+			if !strings.Contains(example, strings.ReplaceAll(part, "\t", "")) {
+				t.Errorf("topic-api.md shows code that the example lacks:\n%s", part)
+			}
 		}
-		shown = strings.Replace(shown, function, "", 1)
-	}
-	if untested := strings.TrimSpace(shown); untested != "" {
-		t.Errorf("topic-api.md shows code that the example lacks:\n%s", untested)
 	}
 }
 
@@ -45,9 +37,4 @@ func TestTracingSnippetsAreInTheExample(t *testing.T) {
 			t.Errorf("go-worker.md shows code that the example lacks:\n%s", block[1])
 		}
 	}
-}
-
-// functionsOf returns the functions of a formatted file, without their doc comments.
-func functionsOf(source string) []string {
-	return regexp.MustCompile(`(?ms)^func .*?^}`).FindAllString(source, -1)
 }

@@ -1,0 +1,57 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"sqsgate/internal/testcheck"
+)
+
+// TestTopicAPIWalkThrough follows the first section of docs/topic-api.md. Only the addresses differ from the page.
+func TestTopicAPIWalkThrough(t *testing.T) {
+	t.Parallel()
+	boto3 := realClients[slices.IndexFunc(realClients, func(c realClient) bool { return c.name == "boto3" })]
+	boto3.skipUnlessInstalled(t)
+
+	// The terminal limits the time of each command, so compile first.
+	if out, err := exec.CommandContext(t.Context(), "go", "-C", "../examples", "build", "-o", os.DevNull, "./shop").CombinedOutput(); err != nil {
+		t.Fatalf("building the example: %v\n%s", err, out)
+	}
+
+	user := newTerminal(t, "false") // The page needs no AWS CLI.
+	user.install("python3", debianPython)
+	examples, err := filepath.Abs("../examples")
+	testcheck.Must(t, err)
+	testcheck.Must(t, os.Symlink(examples, filepath.Join(user.dir, "examples")))
+
+	page, err := os.ReadFile("../docs/topic-api.md")
+	testcheck.Must(t, err)
+	_, section, _ := strings.Cut(string(page), "\n## Run a mixed pipeline\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+
+	for _, match := range codeBlock.FindAllStringSubmatch(section, -1) {
+		block := pageBlock{language: match[1], text: match[2]}
+		if user.server != nil {
+			block.text = strings.ReplaceAll(block.text, "run ./shop", "run ./shop -ydb grpc://"+user.server.addr.Topic+"/local")
+		}
+
+		switch block.language {
+		case "go": // A test in package docs checks that the example has this code.
+		case "python":
+			worker := strings.ReplaceAll(block.text, manualAddress, user.server.addr.SQS)
+			testcheck.Must(t, os.WriteFile(filepath.Join(user.dir, "worker.py"), []byte(worker), 0o600))
+		default:
+			user.follow([]pageBlock{block})
+		}
+	}
+
+	if want := strings.Count(section, "# prints: "); user.checked != want || want == 0 {
+		t.Errorf("%d lines of output were checked, want %d", user.checked, want)
+	}
+}

@@ -1,0 +1,53 @@
+// Command shop is the Topic API side of the mixed pipeline in docs/topic-api.md.
+//
+//	shop write    writes three compressed events to the topic of the queue orders.fifo
+//	shop read     prints the topic's new events, with a consumer of its own
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-sdk/v3"
+	"github.com/ydb-platform/ydb-go-sdk/v3/config"
+	"google.golang.org/grpc"
+)
+
+// timeout bounds the program, which would otherwise wait until an outage ends.
+const timeout = time.Minute
+
+func main() {
+	database := flag.String("ydb", "grpc://127.0.0.1:2136/local", "address and database of the Topic API")
+	flag.Parse()
+
+	if err := run(*database, flag.Arg(0)); err != nil {
+		fmt.Fprintln(os.Stderr, "shop:", err)
+		os.Exit(1)
+	}
+}
+
+func run(database, command string) error {
+	if command != "write" && command != "read" {
+		return errors.New("the command must be write or read")
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+
+	// Without this option, gRPC first waits for a DNS TXT record, and some DNS servers never respond to that query.
+	skipTXTLookup := config.WithGrpcOptions(grpc.WithDisableServiceConfig())
+	db, err := ydb.Open(ctx, database, ydb.With(skipTXTLookup))
+	if err != nil {
+		return fmt.Errorf("connecting to the Topic API: %w", err)
+	}
+	defer db.Close(ctx)
+
+	if command == "write" {
+		return write(ctx, db)
+	}
+	return read(ctx, db)
+}
