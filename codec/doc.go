@@ -3,7 +3,8 @@
 //
 // An SQS body must be text, so sqsgate returns such data as base64 and names its format in
 // the BodyEncoding attribute. [Decode] returns the original bytes. It returns plain text
-// unchanged, so you can call it on every message:
+// unchanged, so you can call it on every message, whether or not its queue has the attribute
+// YdbDecodeBodies:
 //
 //	out, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: &queueURL})
 //	if err != nil {

@@ -110,7 +110,7 @@ type Body struct {
 	StoredSize int `json:"stored_size"`
 	// Truncated reports whether only the beginning is shown, because the body exceeds `body_limit`.
 	Truncated bool `json:"truncated"`
-	// Encoding is the `BodyEncoding` that a receiver gets, or empty.
+	// Encoding is the `BodyEncoding` that a receiver gets without `YdbDecodeBodies`, or empty.
 	Encoding string `json:"encoding"`
 	// Trouble explains why the body is shown and searched as stored: it is corrupt, has an unknown codec, or decompresses
 	// beyond 8 MiB.
