@@ -97,7 +97,7 @@ func readAnExistingTopic(s *server, b *browser) {
 
 	b.follow(200, ".tabs [href$=messages]")
 	b.click(".row summary")
-	b.see(".message[open]", "Producer tracker-1 Other metadata origin "+markup+" trace base64 /wA=")
+	b.see(".message[open]", "Producer tracker-1 Message attributes origin String "+markup+" trace Binary /wA=")
 	b.inspect("metadata")
 	b.follow(200, ".crumb")
 	b.see("tbody th", "clicks@audit.fifo FIFO Receive-only")

@@ -66,12 +66,13 @@ func TestConsoleShowsTheProducerAndTheMetadata(t *testing.T) {
 			{Key: "__key", Value: []byte("group")},
 			{Key: "<i>", Value: []byte("a\x1b")},
 			{Key: "id", Value: []byte{0xff, 0}},
+			{Key: "an id", Value: []byte{0xff, 0}},
 			{Key: "__delay_seconds", Value: []byte("soon")},
 			{Key: "message_deduplication_id", Value: []byte("d")},
 		}})
 		v := s.OpenConsole(console.Options{})
 		v.WantPage(http.StatusOK, "/ui/queues/q/messages/0/0",
-			`Producer <b>writer Other metadata <i> a\x1b id base64 /wA= __delay_seconds soon message_deduplication_id d `)
+			`Producer <b>writer Message attributes id Binary /wA= Other metadata <i> a\x1b an id base64 /wA= __delay_seconds soon message_deduplication_id d `)
 
 		s.Send(url, "sent")
 		if strings.Contains(v.WantPage(http.StatusOK, "/ui/queues/q/messages/0/1", "Producer"), "Other metadata") {
