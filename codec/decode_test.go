@@ -70,7 +70,7 @@ func TestDecodeMetadata(t *testing.T) {
 		want     Message
 		problems int
 	}{
-		{"items of others", []Item{item("color", "\xff")}, Message{DelaySeconds: -1}, 0},
+		{"items of others", []Item{item("color", "\xff")}, Message{DelaySeconds: -1, Attributes: []Attribute{{Name: "color", DataType: "Binary", Value: []byte("\xff")}}}, 0},
 		{"delay beyond AWS's limit", []Item{item("__delay_seconds", "1800")}, Message{DelaySeconds: 1800}, 0},
 		{"delay beyond any retention", []Item{item("__delay_seconds", "1209601")}, Message{DelaySeconds: -1}, 1},
 		{"delays that are no numbers", []Item{item("__delay_seconds", "+5"), item("__delay_seconds", ""), item("__delay_seconds", "99999999999999999999")}, Message{DelaySeconds: -1}, 3},

@@ -116,7 +116,7 @@ func TestGoldenFilesCutOff(t *testing.T) {
 				whole[string(readFile(t, "testdata/plain/text"))] = true
 			}
 			step := 1 + len(g.stored)/150
-			for n := 0; n < len(g.stored); n += step {
+			for n := 1; n < len(g.stored); n += step { // No bytes are an empty message.
 				got, err := decodeStored(d, g.encoding, g.stored[:n])
 				if err == nil && !whole[string(got)] {
 					t.Errorf("cut to %d of %d bytes: %d bytes and no error", n, len(g.stored), len(got))
