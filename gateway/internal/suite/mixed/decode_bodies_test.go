@@ -161,7 +161,7 @@ func quotes(t *testing.T, count, size int) (records []codec.Record, forms []form
 func wantBatches(t *testing.T, s *teststack.Stack, queue string, lengths []int, want []form) {
 	t.Helper()
 	for _, length := range lengths {
-		got := s.Receive(queue, object{"AttributeNames": []string{"All"}})
+		got := receiveAll(s, queue)
 		wantForms(t, got, want[:length]...)
 		want = want[length:]
 
