@@ -93,7 +93,7 @@ func TestDefaults(t *testing.T) {
 			Region: "us-east-1", Account: "000000000000",
 			StateRoot: "sqsgate", Consumer: "ydb-sqs-consumer", KeepExistingTopics: true,
 			TopicRetention: time.Hour, RequestTimeout: 10 * time.Second, RefreshInterval: 10 * time.Second, StopDelay: new(time.Second), QueueIdle: 10 * time.Minute,
-			Receive: Receive{MaxAnswerBytes: 16 << 20, Oversize: "dead_letter"},
+			Receive: Receive{MaxAnswerBytes: 16 << 20, Oversize: "dead_letter", MetadataAttributes: true},
 			FIFO:    FIFO{MessagesPerSecondPerPartition: 1000, ThrottleWait: 200 * time.Millisecond},
 			Limits: Limits{
 				Queues: 20_000, PartitionsPerQueue: 100, Partitions: 40_000, NameDepth: 8,

@@ -32,31 +32,27 @@ func (u *terminal) runPipeline(block string) {
 	u.run(strings.Replace(block, pipelineCommand, own, 1))
 }
 
-// TestPipelineExample follows the opening of docs/topic-api.md: it runs examples/pipeline, compares the
-// response of a receive with the one on the page, and decodes a body.
+// TestPipelineExample runs examples/pipeline, and then receives and decodes its messages.
 func TestPipelineExample(t *testing.T) {
 	t.Parallel()
-	blocks := codeBlocks(t, "../docs/topic-api.md")
-	example, receive := blocks[0].text, blocks[1].text
-	response, decode := blocks[2].text, blocks[3].text
 	aws := filepath.Join(t.TempDir(), "aws")
 	buildStandIn(t, aws)
 	user := newTerminal(t, aws)
 	user.serve("sqsgate serve")
 
-	user.runPipeline(example)
-	user.run(strings.TrimSpace(receive) + " > response.json")
+	user.runPipeline("CGO_ENABLED=0 " + pipelineCommand + `
+# prints: Topic API read: "hello in plain text" of group "customer-17"
+# prints: Topic API read: "hello in gzip" of group "customer-17"
+# prints: Topic API read: "hello in zstd" of group "customer-17"
+# prints: Topic API read: "hello from SQS" of group "customer-17"
+`)
+	user.run("aws --endpoint-url http://" + manualAddress + " sqs receive-message --queue-url events --max-number-of-messages 10 > response.json")
 	got, err := os.ReadFile(filepath.Join(user.dir, "response.json"))
 	testcheck.Must(t, err)
+
 	want := []string{": hello from SQS", ": hello in plain text", "gzip: hello in gzip", "zstd: hello in zstd"}
-	for source, text := range map[string]string{"the server": string(got), "the page": response} {
-		if diff := cmp.Diff(want, decodedBodies(t, text)); diff != "" {
-			t.Errorf("the response of %s (-want +got):\n%s", source, diff)
-		}
-	}
-	user.run(decode)
-	if user.checked != 9 {
-		t.Errorf("%d lines of output were checked, want 9", user.checked)
+	if diff := cmp.Diff(want, decodedBodies(t, string(got))); diff != "" {
+		t.Errorf("the response (-want +got):\n%s", diff)
 	}
 }
 

@@ -176,7 +176,7 @@ func queueWirings() []wiring {
 			"consumer.opts.CopiesToAllQueues": true,
 			"server.broker.CopiesToAllQueues": true,
 		}},
-		{flags: "--receive-metadata-attributes", want: fields{"server.opts.MetadataAttributes": true}},
+		{flags: "--receive-metadata-attributes=false", want: fields{"server.opts.Encodings.OmitHeaders": true}},
 		{flags: "--receive-oversize=skip", want: fields{"consumer.opts.SkipOversized": true}},
 		{flags: "--codecs=10010=brotli", want: fields{
 			"server.opts.Encodings.custom":               "map[10010:brotli]",

@@ -141,7 +141,7 @@ func (s *server) defineEveryKindOfQueue() {
 		"trades.fifo": {
 			"FifoQueue": "true", "ContentBasedDeduplication": "true", "DeduplicationScope": "messageGroup", "FifoThroughputLimit": "perMessageGroupId",
 			"YdbShards": "2", "YdbMinActivePartitions": "8", "YdbMaxActivePartitions": "32", "YdbPartitionWriteSpeedBytes": "2097152",
-			"YdbTopicRetentionSeconds": "7200", "YdbDefaultGroup": "single",
+			"YdbTopicRetentionSeconds": "7200", "YdbDefaultGroup": "single", "YdbDecodeBodies": "true",
 		},
 		"log":                nil,
 		"log@billing":        {"MessageRetentionPeriod": "345600"},
