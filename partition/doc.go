@@ -1,4 +1,4 @@
-// Package partition writes messages to the partitions of YDB topics. It is the gateway's send path.
+// Package partition writes messages to the partitions of YDB topics. It is the send path of the gateway and of package topicclient.
 //
 // Create a [Pool] with [New] and call [Pool.Write], which blocks until each message is durable or has
 // failed. [Lanes] writes exactly once under the caller's own sequence numbers, for messages that move
@@ -7,7 +7,7 @@
 // MessageGroupId to a partition. The package knows nothing about queues, deduplication or receives.
 // Where its comments say "move", they include replays, which also write through Lanes.
 //
-// The package is part of sqsgate's server, and its API can change in any release.
+// Applications must not import the package, because its API can change in any release.
 //
 // # Ownership of bytes
 //

@@ -49,5 +49,6 @@
 // # Goroutines
 //
 // An open Writer has one goroutine, and two more for each session. An unused session ends after five minutes.
-// [Writer.Close] waits for them all. The package changes no process-wide state, and leaves the driver open.
+// [Writer.Close] waits for them all. A large call of Write compresses on all CPUs. The package changes no process-wide
+// state, and leaves the driver open.
 package topicclient

@@ -1,0 +1,33 @@
+package archtest
+
+import (
+	"slices"
+	"testing"
+)
+
+// An application links everything that a library imports, also indirectly. The rule for publisher is stricter; see
+// TestPublisherLinksOnlyTheAWSSDK.
+func TestClientLibrariesLinkOnlyWhatTheyNeed(t *testing.T) {
+	const ydbSDK = "github.com/ydb-platform/ydb-go-sdk"
+	server := []string{module + "/topicd", module + "/consumer", module + "/config", "github.com/cockroachdb/pebble", "testing"}
+	withoutYDB := append([]string{"github.com/ydb-platform", "google.golang.org/grpc"}, server...)
+
+	for library, forbidden := range map[string][]string{
+		"worker":      withoutYDB,
+		"codec":       withoutYDB,
+		"topicclient": append([]string{"github.com/aws", "expvar", "net/http/pprof"}, server...), // The last two register HTTP handlers.
+	} {
+		linked := newLoader(t, moduleRoot(t), "./"+library).packages
+		links := func(root string) bool {
+			return slices.ContainsFunc(linked, func(p *listedPackage) bool { return within(p.ImportPath, root) })
+		}
+		for _, root := range forbidden {
+			if links(root) {
+				t.Errorf("%s links %s", library, root)
+			}
+		}
+		if library == "topicclient" && !links(ydbSDK) {
+			t.Errorf("the test does not find %s among the dependencies of %s", ydbSDK, library)
+		}
+	}
+}

@@ -1,0 +1,5 @@
+//go:build library
+
+package main
+
+import _ "sqsgate/topicclient"
