@@ -31,14 +31,14 @@ func Codecs() []string { return []string{"raw", "gzip", "zstd"} }
 
 // Topics opens the topic of a queue to writers and readers of the Topic API.
 type Topics interface {
-	// Writer starts a writer with a unique producer ID.
-	Writer(ctx context.Context, queue, producer, codec string) (TopicWriter, error)
+	// Writer starts a writer that compresses with one of Codecs.
+	Writer(ctx context.Context, queue, codec string) (TopicWriter, error)
 	// AddConsumer adds a consumer that gets every message written from now on.
 	AddConsumer(ctx context.Context, queue, consumer string) error
 	Reader(ctx context.Context, queue, consumer string) (TopicReader, error)
 }
 
-// TopicWriter is not safe for concurrent use.
+// TopicWriter is safe for concurrent use.
 type TopicWriter interface {
 	// Write returns when the messages are durable. After an error, they may or may not be stored.
 	Write(ctx context.Context, messages []TopicMessage) error
@@ -240,7 +240,7 @@ func (t *topicSide) write(ctx context.Context, queue string, measured period, st
 	t.pace = &pacer{start: start, rate: o.Rate * float64(o.TopicWriters) / float64(o.Connections+o.TopicWriters)}
 	for i := range o.TopicWriters {
 		producer := o.firstProducer() + o.connectionLimit + i
-		w, err := o.Topics.Writer(ctx, queue, fmt.Sprintf("%s-%d", t.run.name, producer), o.Codecs[i%len(o.Codecs)])
+		w, err := o.Topics.Writer(ctx, queue, o.Codecs[i%len(o.Codecs)])
 		if err != nil {
 			return err
 		}

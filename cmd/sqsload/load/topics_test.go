@@ -49,7 +49,7 @@ func (f *fakeTopics) DropConsumers(ctx context.Context, _ string, consumers []st
 	return nil
 }
 
-func (f *fakeTopics) Writer(_ context.Context, _, _, codec string) (TopicWriter, error) {
+func (f *fakeTopics) Writer(_ context.Context, _, codec string) (TopicWriter, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.codecs = append(f.codecs, codec)

@@ -1,26 +1,18 @@
 package topic
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"path"
 
-	"github.com/klauspost/compress/zstd"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicreader"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
-	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicwriter"
 
 	"sqsgate/cmd/sqsload/load"
+	"sqsgate/topicclient"
 )
-
-// keyGroup is the metadata item that an SQS client sees as the group of a message.
-const keyGroup = "__key"
-
-const maxOriginal = 16 << 20 // bytes of a message after decompression
 
 // AddConsumer adds a consumer, which begins with the oldest message.
 func (c *Connection) AddConsumer(ctx context.Context, queue, consumer string) error {
@@ -45,39 +37,32 @@ func (c *Connection) path(queue string) string {
 	return path.Join(c.conn.Database(), c.options.Root, queue)
 }
 
-// Writer starts a writer of the SDK.
-func (c *Connection) Writer(_ context.Context, queue, producer, codec string) (load.TopicWriter, error) {
-	options := []topicoptions.WriterOption{topicoptions.WithWriterProducerID(producer), topicoptions.WithWriterWaitServerAck(true)}
+// Writer starts a writer of package topicclient.
+func (c *Connection) Writer(ctx context.Context, queue, codec string) (load.TopicWriter, error) {
+	options := topicclient.WriterOptions{Driver: c.conn.Driver(), Topic: c.path(queue)}
 	switch codec {
 	case "gzip":
-		options = append(options, topicoptions.WithWriterCodec(topictypes.CodecGzip))
+		options.Compression = topicclient.Gzip
 	case "zstd":
-		options = append(options, topicoptions.WithWriterCodec(topictypes.CodecZstd), topicoptions.WithWriterAddEncoder(topictypes.CodecZstd, encoder))
-	default:
-		options = append(options, topicoptions.WithWriterCodec(topictypes.CodecRaw))
+		options.Compression = topicclient.Zstd
 	}
-	w, err := c.conn.Driver().Topic().StartWriter(c.path(queue), options...)
+
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	w, err := topicclient.OpenWriter(ctx, options)
 	if err != nil {
-		return nil, fmt.Errorf("writing to topic %s: %w", c.path(queue), err)
+		return nil, err
 	}
-	return &writer{w}, nil
+	return writer{w}, nil
 }
 
-func encoder(to io.Writer) (io.WriteCloser, error) {
-	return zstd.NewWriter(to, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(zstd.MinWindowSize))
-}
+type writer struct{ *topicclient.Writer }
 
-type writer struct{ *topicwriter.Writer }
-
-// Write passes all messages to the SDK in one call.
-func (w *writer) Write(ctx context.Context, messages []load.TopicMessage) error {
-	out := make([]topicwriter.Message, 0, len(messages))
-	for _, m := range messages {
-		one := topicwriter.Message{Data: bytes.NewReader(m.Body)}
-		if m.Group != "" {
-			one.Metadata = map[string][]byte{keyGroup: []byte(m.Group)}
-		}
-		out = append(out, one)
+// Write passes all messages to the library in one call.
+func (w writer) Write(ctx context.Context, messages []load.TopicMessage) error {
+	out := make([]topicclient.Message, len(messages))
+	for i, m := range messages {
+		out[i] = topicclient.Message{Body: m.Body, GroupID: m.Group}
 	}
 	return w.Writer.Write(ctx, out...)
 }
@@ -85,20 +70,17 @@ func (w *writer) Write(ctx context.Context, messages []load.TopicMessage) error 
 // Reader starts a reader of the SDK.
 func (c *Connection) Reader(_ context.Context, queue, consumer string) (load.TopicReader, error) {
 	r, err := c.conn.Driver().Topic().StartReader(consumer, topicoptions.ReadTopic(c.path(queue)),
-		topicoptions.WithReaderCommitMode(topicoptions.CommitModeSync), topicoptions.WithAddDecoder(topictypes.CodecZstd, decoder))
+		topicoptions.WithReaderCommitMode(topicoptions.CommitModeSync), topicclient.ReaderDecoders())
 	if err != nil {
 		return nil, fmt.Errorf("reading topic %s: %w", c.path(queue), err)
 	}
-	return &reader{Reader: r}, nil
-}
-
-func decoder(from io.Reader) (io.Reader, error) {
-	return zstd.NewReader(from, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxOriginal))
+	return &reader{Reader: r, consumer: topicclient.Consumer{Driver: c.conn.Driver(), Name: consumer}}, nil
 }
 
 type reader struct {
 	*topicreader.Reader
-	last *topicreader.Batch
+	consumer topicclient.Consumer
+	last     *topicreader.Batch
 }
 
 // Read returns the messages of one partition.
@@ -106,12 +88,12 @@ func (r *reader) Read(ctx context.Context) (bodies [][]byte, err error) {
 	if r.last, err = r.ReadMessagesBatch(ctx); err != nil {
 		return nil, err
 	}
-	for _, m := range r.last.Messages {
-		body, err := io.ReadAll(io.LimitReader(m, maxOriginal))
+	for _, stored := range r.last.Messages {
+		m, err := r.consumer.Decode(stored)
 		if err != nil {
-			return nil, fmt.Errorf("decoding a message: %w", err)
+			return nil, err
 		}
-		bodies = append(bodies, body)
+		bodies = append(bodies, m.Body)
 	}
 	return bodies, nil
 }

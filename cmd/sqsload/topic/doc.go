@@ -1,3 +1,3 @@
 // Package topic reads the partitions of a queue through the Topic API, and opens
-// its topic to writers and readers of the SDK.
+// its topic to writers and readers of package topicclient.
 package topic

@@ -106,7 +106,7 @@ func TestClients(t *testing.T) {
 	}
 	var want []string
 	for _, codec := range load.Codecs() {
-		w, err := c.Writer(t.Context(), "q", "producer-"+codec, codec)
+		w, err := c.Writer(t.Context(), "q", codec)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -150,7 +150,7 @@ func (p *producer) closeWriter() {
 	}
 }
 
-// keyRanges holds the active partitions by ID. It routes keys as the chooser of examples/writer does.
+// keyRanges holds the active partitions by ID. It routes keys by their MD5, as a gateway does.
 type keyRanges map[int64]topictypes.PartitionInfo
 
 func (r keyRanges) ChoosePartition(m topicwriter.Message) (int64, error) {

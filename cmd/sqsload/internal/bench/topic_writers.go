@@ -1,0 +1,195 @@
+package bench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"runtime/pprof"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"sqsgate/cmd/sqsload/internal/cli"
+	"sqsgate/cmd/sqsload/load"
+	"sqsgate/cmd/sqsload/process"
+	"sqsgate/cmd/sqsload/report"
+	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/cmd/sqsload/topic"
+)
+
+const (
+	writerQueue      = "events.fifo"
+	writerPartitions = 4
+	writerSpeed      = 1 << 20 // bytes per second and partition
+	writerGroups     = 10_000
+	writerTimeout    = time.Minute
+)
+
+// writerKind is one of the writers that the benchmark compares.
+type writerKind struct {
+	name string
+	open func(c *topic.Connection, ctx context.Context, queue, codec string) (load.TopicWriter, error)
+	runs *[]report.WriterRun
+}
+
+func writerKinds(row *report.TopicWriters) []writerKind {
+	return []writerKind{
+		{"topicclient", (*topic.Connection).Writer, &row.Library},
+		{"sdk", (*topic.Connection).KeyedWriter, &row.SDK},
+	}
+}
+
+// topicWriters compares the writer of package topicclient with the SDK's keyed writer.
+func (c *Command) topicWriters(ctx context.Context, _ *cli.Streams, b *report.Bench) error {
+	for _, row := range c.writerWorkloads() {
+		if err := c.compareWriters(ctx, &row); err != nil {
+			return err
+		}
+		b.TopicWriters = append(b.TopicWriters, row)
+
+		if err := c.profileWriters(ctx, &row); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Command) writerWorkloads() (rows []report.TopicWriters) {
+	for _, size := range []int{1 << 10, 200 << 10} {
+		for _, codec := range []string{"raw", "zstd"} {
+			rows = append(rows,
+				report.TopicWriters{BodyBytes: size, Codec: codec, Callers: c.Connections, PerCall: 1},
+				report.TopicWriters{BodyBytes: size, Codec: codec, Callers: 1, PerCall: 100},
+			)
+		}
+		rows = append(rows, report.TopicWriters{BodyBytes: size, Codec: "raw", Callers: c.Connections, PerCall: 1, Quota: writerPartitions * writerSpeed})
+	}
+	return rows
+}
+
+// compareWriters lets the writers take turns, so that a change in the machine's speed affects both.
+func (c *Command) compareWriters(ctx context.Context, row *report.TopicWriters) error {
+	for range c.Repeat {
+		for _, kind := range writerKinds(row) {
+			run, err := c.measureWriter(ctx, row, kind)
+			if err != nil {
+				return fmt.Errorf("%s writer: %w", kind.name, err)
+			}
+			*kind.runs = append(*kind.runs, run)
+		}
+	}
+	return nil
+}
+
+// profileWriters takes this process's CPU profile during one more run of each writer, if --profiles is set.
+func (c *Command) profileWriters(ctx context.Context, row *report.TopicWriters) error {
+	if c.Profiles == "" || row.Quota > 0 { // Under a quota, the writers mostly wait.
+		return nil
+	}
+	for _, kind := range writerKinds(row) {
+		name := fmt.Sprintf("%s-%dKiB-%s-%dx%d.cpu.pprof", kind.name, row.BodyBytes>>10, row.Codec, row.Callers, row.PerCall)
+		file, err := os.Create(filepath.Join(c.Profiles, name))
+		if err != nil {
+			return err
+		}
+		if err = pprof.StartCPUProfile(file); err == nil {
+			_, err = c.measureWriter(ctx, row, kind)
+			pprof.StopCPUProfile()
+		}
+		if err := errors.Join(err, file.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// measureWriter runs one writer on a new server.
+func (c *Command) measureWriter(ctx context.Context, row *report.TopicWriters, kind writerKind) (run report.WriterRun, err error) {
+	quota, warmup := cli.QuotaOff, c.Warmup/4
+	if row.Quota > 0 {
+		quota = quotaEnforced
+		warmup = c.Warmup // It must use up the quota's burst.
+	}
+
+	err = c.Observe(ctx, func(server *process.Server, topics *topic.Connection) error {
+		if err := createWriterQueue(server); err != nil {
+			return err
+		}
+		w, err := kind.open(topics, ctx, writerQueue, row.Codec)
+		if err != nil {
+			return err
+		}
+
+		body := eventText(row.BodyBytes)
+		if _, err = writeFor(ctx, w, row, body, warmup); err == nil {
+			run, err = writeFor(ctx, w, row, body, c.Duration/4)
+		}
+		closing, cancel := context.WithTimeout(ctx, writerTimeout)
+		defer cancel()
+		return errors.Join(err, w.Close(closing))
+	}, quota)
+	return run, err
+}
+
+func createWriterQueue(server *process.Server) error {
+	endpoint, err := sqs.ParseEndpoint(server.Endpoint(), false)
+	if err != nil {
+		return err
+	}
+	conn := sqs.NewConn(endpoint, writerTimeout, nil)
+	_, err = conn.CreateQueue(writerQueue, map[string]string{
+		"FifoQueue":                   "true",
+		"YdbMinActivePartitions":      strconv.Itoa(writerPartitions),
+		"YdbMaxActivePartitions":      strconv.Itoa(writerPartitions),
+		"YdbPartitionWriteSpeedBytes": strconv.Itoa(writerSpeed),
+	})
+	return errors.Join(err, conn.Close())
+}
+
+// writeFor starts calls for the given time, and measures until the last one is acknowledged.
+func writeFor(ctx context.Context, w load.TopicWriter, row *report.TopicWriters, body []byte, d time.Duration) (report.WriterRun, error) {
+	ctx, cancel := context.WithTimeout(ctx, d+writerTimeout)
+	defer cancel()
+	callers, ctx := errgroup.WithContext(ctx)
+	var written atomic.Int64
+	cpuBefore, _ := process.CPU(os.Getpid()) // 0 without /proc, which the table shows
+	began := time.Now()
+
+	for range row.Callers {
+		callers.Go(func() error {
+			messages := make([]load.TopicMessage, row.PerCall)
+			for time.Since(began) < d {
+				for i := range messages {
+					messages[i] = load.TopicMessage{Body: body, Group: "customer-" + strconv.Itoa(rand.IntN(writerGroups))}
+				}
+				if err := w.Write(ctx, messages); err != nil {
+					return err
+				}
+				written.Add(int64(len(messages)))
+			}
+			return nil
+		})
+	}
+	err := callers.Wait()
+
+	cpuAfter, _ := process.CPU(os.Getpid())
+	count := float64(written.Load())
+	return report.WriterRun{
+		PerSecond:    count / time.Since(began).Seconds(),
+		ClientMicros: float64((cpuAfter - cpuBefore).Microseconds()) / max(1, count),
+	}, err
+}
+
+// eventText returns lines of JSON, which compress as ordinary events do.
+func eventText(size int) (text []byte) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for len(text) < size {
+		text = fmt.Appendf(text, `{"order":%d,"status":"paid","currency":"EUR","total":%d}`+"\n", random.IntN(1e9), random.IntN(1e5))
+	}
+	return text[:size]
+}
