@@ -30,6 +30,7 @@ fi
 # compare PACKAGE PATTERN prints the package's incompatible changes that match the pattern, and records the failure.
 status=0
 compare() {
+	[ -d "$source/$1" ] || return 0 # The package is newer than the release.
 	(cd "$source" && "$apidiff" -w "$scratch/api" "$module/$1")
 	"$apidiff" -incompatible "$scratch/api" "$module/$1" >"$scratch/changes"
 	if grep -E "$2" "$scratch/changes" >&2; then
@@ -40,5 +41,6 @@ compare() {
 
 compare publisher '^- '
 compare worker '^- '
+compare topicclient '^- '
 compare codec "^- [(*]*($shown)[).:]"
 exit $status
