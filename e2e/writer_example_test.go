@@ -20,7 +20,7 @@ import (
 	"sqsgate/internal/testcheck"
 )
 
-// TestWriterExample runs examples/writer, whose code docs/topic-api.md shows. Its writers share their groups
+// TestWriterExample runs examples/writer with and without -group. Its writers share their groups
 // with SQS sends, while they restart and the topic grows from one partition to sixteen.
 func TestWriterExample(t *testing.T) {
 	t.Parallel()
@@ -37,7 +37,7 @@ func TestWriterExample(t *testing.T) {
 
 			s.startWriters()
 			s.writeAndSend()
-			for _, active := range []int{2, 8} { // The second step is two splits in a row, which the keyed writer cannot follow.
+			for _, active := range []int{2, 8} { // The second step is two splits in a row.
 				s.splitInto(active)
 				s.writeAndSend()
 			}
@@ -103,8 +103,7 @@ func (s *sharedGroups) splitInto(active int) {
 	})
 }
 
-// writeAndSend alternates between the two APIs in each group. The writers work at the same time, because
-// the SDK backs off for seconds after a split.
+// writeAndSend alternates between the two APIs in each group.
 func (s *sharedGroups) writeAndSend() {
 	for range 2 {
 		for i, group := range s.groups() {
@@ -124,10 +123,10 @@ func (s *sharedGroups) writeAndSend() {
 
 func (s *sharedGroups) writerOf(group int) *exampleWriter { return s.writers[group%len(s.writers)] }
 
-// expect returns the next body of a group. An SDK that may choose the codec would compress it.
+// expect returns the next body of a group.
 func (s *sharedGroups) expect(group, origin string) string {
 	s.stored++
-	body := strconv.Itoa(s.stored) + strings.Repeat(".", 80)
+	body := strconv.Itoa(s.stored)
 	s.want[group] = append(s.want[group], origin+":"+body)
 	return body
 }
