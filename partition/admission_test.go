@@ -19,6 +19,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
+	"sqsgate/partition/meter/prom"
 	"sqsgate/topicd"
 )
 
@@ -76,6 +77,7 @@ func withRig(t *testing.T, enforce bool, partitions, maxPartitions int64, test f
 
 func (r *rig) pool(o Options) *Pool {
 	o.Topics = r.topics
+	o.Metrics = prom.New(nil)
 	p, err := New(o)
 	if err != nil {
 		r.t.Fatal(err)

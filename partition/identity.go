@@ -48,7 +48,7 @@ func (pr *producer) identify(id string, last int64) {
 		pr.seq += rand.Int64N(numberingStep)
 	}
 	if id == "" {
-		pool.metrics.anonymous.Inc()
+		pool.metrics.Anonymous.Add(1)
 		return
 	}
 	pr.named = true

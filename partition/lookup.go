@@ -140,7 +140,7 @@ func (s *scan) wanted() bool { return slices.ContainsFunc(s.items, (*pending).wa
 // original of a duplicate is still missing.
 func (s *scan) run(ctx context.Context) ([]int64, error) {
 	t := s.w.topic
-	t.pool.metrics.lookups.Inc()
+	t.pool.metrics.Lookups.Add(1)
 	source := ydb.SourceOf(t.pool.topics, t.path, s.w.id)
 	if err := s.readFromFloor(ctx, source); err != nil {
 		return nil, fmt.Errorf("looking up offsets: %w", err)

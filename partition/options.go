@@ -7,8 +7,9 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
+
+	"sqsgate/partition/meter"
 )
 
 const defaultFIFORate = 1000
@@ -71,8 +72,8 @@ type Options struct {
 	}
 	// Logger receives the log messages. nil discards them.
 	Logger *slog.Logger
-	// Registerer registers the metrics. nil leaves them unregistered.
-	Registerer prometheus.Registerer
+	// Metrics records the pool's measurements. nil discards them.
+	Metrics *meter.Set
 }
 
 func (o Options) withDefaults() Options {
@@ -86,6 +87,7 @@ func (o Options) withDefaults() Options {
 	o.FIFOBurst = cmp.Or(o.FIFOBurst, o.FIFORate)
 	o.ThrottleWait = cmp.Or(o.ThrottleWait, 200*time.Millisecond)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.Metrics = cmp.Or(o.Metrics, meter.Discard())
 	return o
 }
 

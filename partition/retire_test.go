@@ -14,6 +14,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/partition/meter/prom"
 	"sqsgate/topicd"
 )
 
@@ -131,7 +132,7 @@ func TestSplitMovesOnlyMessagesWhoseCallersWait(t *testing.T) {
 	bodies := []string{"a abandoned", "b1", "a22", "b also abandoned", "a333", "b4444"}
 	testcheck.InBothOrders(t, bodies, func(t *testing.T, bodies []string) {
 		registry := prometheus.NewRegistry()
-		withScripted(t, Options{Registerer: registry}, func(t *testing.T, s *scripted, p *Pool) {
+		withScripted(t, Options{Metrics: prom.New(registry)}, func(t *testing.T, s *scripted, p *Pool) {
 			read := make(chan struct{})
 			s.onRead = func() { <-read }
 			s.maxActive = 1 // All groups then share one producer.

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	dto "github.com/prometheus/client_model/go"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/internal/testcheck"
@@ -90,9 +89,8 @@ func TestPacedSessionIsNotSilent(t *testing.T) {
 	withRig(t, true, 1, 1, func(r *rig, p *Pool) {
 		r.mustSend(p, 8*testSpeed, 0)
 		r.mustSend(p, 100, 7100*time.Millisecond)
-		var reconnects dto.Metric
-		if err := p.metrics.reconnects.Write(&reconnects); err != nil || reconnects.GetCounter().GetValue() != 0 {
-			r.t.Errorf("%v reconnects (%v)", reconnects.GetCounter().GetValue(), err)
+		if n := countOf(t, p.metrics.Reconnects); n != 0 {
+			r.t.Errorf("%v reconnects", n)
 		}
 	})
 }

@@ -6,6 +6,10 @@ import (
 	"testing/synctest"
 
 	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
+
+	"sqsgate/partition/meter"
+	"sqsgate/partition/meter/prom"
 )
 
 // Writes are exported per partition, for a limited number of partitions.
@@ -13,7 +17,7 @@ func TestStatsMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScripted(Info{ID: 7, Active: true, Parents: []int64{3}})
 		reg := prometheus.NewPedanticRegistry()
-		p := newPool(t, s, Options{FIFORate: 3, ThrottleWait: -1, Registerer: reg})
+		p := newPool(t, s, Options{FIFORate: 3, ThrottleWait: -1, Metrics: prom.New(reg)})
 		// values returns a metric's values, keyed by label values.
 		values := func(name string) map[string]float64 {
 			t.Helper()
@@ -59,11 +63,11 @@ func TestStatsMetrics(t *testing.T) {
 		topic := p.byPath[fifo.Path]
 		p.mu.RUnlock()
 		topic.mu.Lock()
-		for id := range int64(maxExportedPartitions + 5) {
+		for id := range int64(prom.MaxPartitions + 5) {
 			topic.countersOf(id)
 		}
 		topic.mu.Unlock()
-		if n := len(values("sqsgate_partition_sent_messages_total")); n != maxExportedPartitions {
+		if n := len(values("sqsgate_partition_sent_messages_total")); n != prom.MaxPartitions {
 			t.Errorf("%d partitions have metrics", n)
 		}
 		if got := values("sqsgate_partition_omitted"); got[""] != 5 {
@@ -71,4 +75,15 @@ func TestStatsMetrics(t *testing.T) {
 		}
 		closePool(t, p)
 	})
+}
+
+// countOf returns the value of a counter from prom.New.
+func countOf(t *testing.T, c meter.Counter) float64 {
+	t.Helper()
+	counter, ok := c.(prometheus.Counter)
+	var value dto.Metric
+	if !ok || counter.Write(&value) != nil {
+		t.Fatalf("cannot read the counter %T", c)
+	}
+	return value.GetCounter().GetValue()
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/partition/meter/prom"
 )
 
 // evenPartitions returns n partitions that share the keys by their first byte.
@@ -137,7 +138,7 @@ func TestRejectedWholeCallsCountAsDelays(t *testing.T) {
 func TestResentMessagesAreNotCountedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		registry := prometheus.NewRegistry()
-		p := newPool(t, evenPartitions(1), Options{FIFORate: 1, ThrottleWait: -1, Registerer: registry})
+		p := newPool(t, evenPartitions(1), Options{FIFORate: 1, ThrottleWait: -1, Metrics: prom.New(registry)})
 		defer closePool(t, p)
 		two := messagesTo(1, 0, 0)
 		countThrottled(t, p, two, WriteOptions{Whole: true})

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	dto "github.com/prometheus/client_model/go"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -22,6 +21,7 @@ import (
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
+	"sqsgate/partition/meter/prom"
 	"sqsgate/topicd"
 )
 
@@ -84,7 +84,7 @@ func TestEmbeddedServerWithFaults(t *testing.T) {
 	events := testfault.RecordEvents(t)
 	control := topicd.NewControl()
 	topics := embedded(t, topicd.Options{Control: control}, standard.Path, 2)
-	p, err := New(Options{Topics: topics, Producers: 3})
+	p, err := New(Options{Topics: topics, Producers: 3, Metrics: prom.New(nil)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,9 +135,8 @@ func TestEmbeddedServerWithFaults(t *testing.T) {
 	faults.Wait()
 	writers.Wait()
 	closePool(t, p)
-	var lookups dto.Metric
-	if err := p.metrics.lookups.Write(&lookups); err != nil || lookups.GetCounter().GetValue() == 0 {
-		t.Errorf("no offset was looked up (%v): the faults did not bite", err)
+	if countOf(t, p.metrics.Lookups) == 0 {
+		t.Error("no offset was looked up: the faults did not bite")
 	}
 	total := 0
 	for id := range int64(2) {

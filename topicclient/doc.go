@@ -41,7 +41,7 @@
 // # Reading
 //
 // Start the SDK's reader with [ReaderDecoders] and a consumer of your own, and pass each message to [Consumer.Decode].
-// It returns the uncompressed body, the group and the attributes, whoever has written the message.
+// It returns the uncompressed body, the group and the attributes, for messages of both APIs.
 //
 // A redrive or a replay appends a copy of a message to the topic, and every consumer reads that copy. [Received] says
 // whether the copy is meant for another consumer, and whether yours may skip it.

@@ -78,7 +78,7 @@ func TestCopyRuleBites(t *testing.T) {
 }
 
 // exampleStack is the only file that may call testserver.Open. It serves examples, which have no testing.TB.
-const exampleStack = "worker/stack_test.go"
+const exampleStack = "topicclient/example_test.go"
 
 // testFile is the syntax of a test file.
 type testFile struct {

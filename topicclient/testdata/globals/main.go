@@ -1,5 +1,5 @@
 // Command globals prints the process-wide state that a library could change when it is imported. It always imports the
-// YDB SDK and Prometheus, and with the build tag "library" also package topicclient.
+// YDB SDK, and with the build tag "library" also package topicclient.
 package main
 
 import (
@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"log"
 	"net/http"
+	"net/url"
 	"os"
 	"runtime"
 	"runtime/debug"
 
-	"github.com/prometheus/client_golang/prometheus"
 	_ "github.com/ydb-platform/ydb-go-sdk/v3"
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/resolver"
@@ -26,6 +26,8 @@ func main() {
 	fmt.Printf("log: %d %t\n", log.Flags(), log.Writer() == os.Stderr)
 	fmt.Println("runtime:", runtime.GOMAXPROCS(0), debug.SetMemoryLimit(-1), debug.SetGCPercent(100))
 
-	metrics, err := prometheus.DefaultGatherer.Gather()
-	fmt.Println("metrics:", len(metrics), err)
+	for _, path := range []string{"/", "/debug/vars", "/debug/pprof/", "/metrics"} {
+		_, pattern := http.DefaultServeMux.Handler(&http.Request{Method: http.MethodGet, URL: &url.URL{Path: path}})
+		fmt.Printf("handler of %s: %q\n", path, pattern)
+	}
 }
