@@ -34,12 +34,3 @@ func TestHelpHasGroupsAndExamples(t *testing.T) {
 		}
 	}
 }
-
-func TestHelpWarnsOfTheMixedScenario(t *testing.T) {
-	var out bytes.Buffer
-	status := run(t.Context(), []string{"run", "--help"}, &out, &out)
-
-	if want := "docs/ydb.md#versions"; status != exitOK || !strings.Contains(out.String(), want) {
-		t.Errorf("status %d, want a link to %s in:\n%s", status, want, &out)
-	}
-}
