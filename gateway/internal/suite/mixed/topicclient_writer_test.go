@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -308,23 +307,27 @@ func TestLibraryWriterDoesNotStarveSQSSenders(t *testing.T) {
 	}
 }
 
-// The calls together exceed what the writer queues for a partition, so the end of one is rejected and repeated.
+// The calls together exceed what the writer queues for the first partition. Their messages for that partition are
+// rejected and repeated, but not their last message, which is for the second partition.
 func TestLibraryWriteWaitsWhileItsQueueIsFull(t *testing.T) {
 	t.Parallel()
-	runLibrary(t, teststack.Options{}, topicclient.Uncompressed, object{}, func(t *testing.T, l library) {
-		const callers, perCall = 75, 4
+	runLibrary(t, teststack.Options{}, topicclient.Uncompressed, object{"YdbMinActivePartitions": "2"}, func(t *testing.T, l library) {
+		const callers = 75
+		full, other := teststack.GroupInShard(0, 2), teststack.GroupInShard(1, 2)
 		padding := strings.Repeat(".", 120<<10)
 		resume := l.Control.HoldAcks(libraryTopic)
 		var writers sync.WaitGroup
-		var failed atomic.Int64
+		want := map[string]string{}
 		for caller := range callers {
 			var events []topicclient.Message
-			for i := range perCall + 1 {
-				events = append(events, event(fmt.Sprint(caller), fmt.Sprint(i, padding[:len(padding)*min(1, perCall-i)])))
+			for i := range 4 {
+				events = append(events, event(full, fmt.Sprintf("%02d%d%s", caller, i, padding)))
 			}
+			events = append(events, event(other, fmt.Sprintf("%02d4", caller)))
+			want[fmt.Sprintf("%02d", caller)] = "01234"
 			writers.Go(func() {
-				if l.writer.Write(t.Context(), events...) != nil {
-					failed.Add(1)
+				if err := l.writer.Write(t.Context(), events...); err != nil {
+					t.Errorf("call %d: %v", caller, err)
 				}
 			})
 		}
@@ -333,13 +336,11 @@ func TestLibraryWriteWaitsWhileItsQueueIsFull(t *testing.T) {
 		writers.Wait()
 
 		got := map[string]string{}
-		for _, m := range l.ReadRecords(libraryTopic, 0) {
-			got[string(m.Metadata[0].GetValue())] += string(m.Data[:1])
+		for _, m := range append(l.ReadRecords(libraryTopic, 0), l.ReadRecords(libraryTopic, 1)...) {
+			got[string(m.Data[:2])] += string(m.Data[2:3])
 		}
-		for caller := range callers {
-			if order := got[fmt.Sprint(caller)]; order != "01234" || failed.Load() > 0 {
-				t.Fatalf("%d calls failed, and call %d stored %q; want none and 01234", failed.Load(), caller, order)
-			}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("the stored messages of each call (-want +got):\n%s", diff)
 		}
 	})
 }
