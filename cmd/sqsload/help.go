@@ -31,8 +31,6 @@ const scenarioHelp = `Scenarios:
 	mixed        send ten, and receive and delete twenty, while Topic API
 	             clients write and read the topic (requires --topic)
 
-Before YDB 26.3, the Topic API writers of mixed can crash a YDB node during a split; see docs/ydb.md#versions.
-
 `
 
 // Help returns the details and examples for --help.

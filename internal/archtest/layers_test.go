@@ -22,7 +22,7 @@ var layers = []layer{
 	{"cmd/sqsgate/internal/asynclog", nil, "a leaf"},
 	{"cmd/sqsgate/internal/tuning", nil, "a leaf"},
 	{"cmd/sqsimport", []string{"gateway/api", "cmd/internal/migrate", "internal/definition", "internal/human", "internal/retry"}, "a client of two SQS endpoints"},
-	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/certs", "internal/human", "internal/retry", "internal/testca", "internal/textfile", "internal/uplot", "internal/version", "internal/ydb"}, "a client of any SQS and Topic API server"},
+	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "topicclient", "internal/certs", "internal/human", "internal/retry", "internal/testca", "internal/textfile", "internal/uplot", "internal/version", "internal/ydb"}, "a client of any SQS and Topic API server"},
 
 	{"gateway", []string{"gateway", "consumer", "partition", "codec", "members", "peers", "internal"}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
 	{"gateway/internal/broker", []string{"gateway/api", "gateway/catalog", "gateway/forward", "gateway/homes", "gateway/internal/operator", "gateway/internal/sns", "gateway/internal/traffic", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the queue operations that all APIs share"},
@@ -110,6 +110,7 @@ var layers = []layer{
 	{"config", []string{"codec", "gateway/api", "internal/human", "internal/textfile", "internal/yamlalias", "gateway/sns"}, "settings are plain data; names and numbers come from where they are used"},
 	{"worker", []string{"codec"}, "for programs that consume queues; no server package imports it"},
 	{"publisher", nil, "for programs that send to queues; no server package imports it"},
+	{"topicclient", []string{"codec", "gateway/api", "partition", "internal/groupid", "internal/retry", "internal/ydb"}, "for programs that use the Topic API; no server package imports it"},
 	{"tests/libraries", nil, "only tests"},
 	{"gateway/internal/suite", nil, "only tests"},
 	{"e2e", nil, "only tests"},
@@ -200,7 +201,7 @@ func TestLibrariesInOnePlace(t *testing.T) {
 		library string
 		places  []string
 	}{
-		{"github.com/ydb-platform/ydb-go-sdk", []string{"internal/ydb", "topicd/topictest", "cmd/sqsload/topic", "e2e"}}, // the load test's clients are users of the SDK
+		{"github.com/ydb-platform/ydb-go-sdk", []string{"internal/ydb", "topicd/topictest", "cmd/sqsload/topic", "topicclient", "e2e"}}, // the load test's clients are users of the SDK
 		{"github.com/ydb-platform/ydb-go-yc", []string{"internal/ydb"}},
 		{"github.com/fullstorydev/grpchan", []string{"internal/ydb"}},
 		{"github.com/cockroachdb/pebble", []string{"topicd", "e2e", "internal/testgateway", "internal/testserver"}},

@@ -27,7 +27,7 @@ type Command struct {
 	Warmup   time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before each measurement."`
 	Repeat   int           `group:"load" default:"3" help:"Number of runs of each benchmark. The tables show the median run."`
 	Messages int           `group:"load" default:"1000000" help:"Backlog size for the memory benchmark, which follows the send and cycle benchmarks; 0 skips it."`
-	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle, cycle-batch, ydb (those four with a separate topic server), single, round-trips, distance, sns, sns-filters, shards, decoded, quota, backlogs. quota/PREFIX and backlogs/PREFIX select the workloads whose names begin with PREFIX."`
+	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle, cycle-batch, ydb (those four with a separate topic server), single, round-trips, distance, sns, sns-filters, shards, decoded, topic-writer, quota, backlogs. quota/PREFIX and backlogs/PREFIX select the workloads whose names begin with PREFIX."`
 	Profiles string        `group:"output" type:"path" placeholder:"DIR" help:"Write the server's CPU and heap profiles to this directory. They come from an extra run that does not count."`
 
 	BacklogScale float64 `group:"load" default:"1" help:"Factor for the sizes of the backlogs in the benchmarks backlogs and decoded, from 0.01 to 100."`
@@ -85,6 +85,7 @@ func (c *Command) benchmarks() (all []benchmark) {
 		benchmark{"sns-filters", c.filters},
 		benchmark{"shards", c.shards},
 		benchmark{"decoded", c.decoded},
+		benchmark{"topic-writer", c.topicWriters},
 		benchmark{"quota", c.quota},
 		benchmark{"backlogs", c.backlogs},
 	)
