@@ -184,12 +184,3 @@ func writeFor(ctx context.Context, w load.TopicWriter, row *report.TopicWriters,
 		ClientMicros: float64((cpuAfter - cpuBefore).Microseconds()) / max(1, count),
 	}, err
 }
-
-// eventText returns lines of JSON, which compress as ordinary events do.
-func eventText(size int) (text []byte) {
-	random := rand.New(rand.NewPCG(1, 2))
-	for len(text) < size {
-		text = fmt.Appendf(text, `{"order":%d,"status":"paid","currency":"EUR","total":%d}`+"\n", random.IntN(1e9), random.IntN(1e5))
-	}
-	return text[:size]
-}
