@@ -55,3 +55,12 @@ func TestCheckOutlastsTheSessionOfACrashedGateway(t *testing.T) {
 		testcheck.Must(t, s.launchNewer("new").CheckProtocols(t.Context()))
 	})
 }
+
+// A server that has restarted keeps every session for its timeout and a grace period.
+func TestCheckOutlastsASessionThatEndsLate(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		old := s.start("old")
+		time.AfterFunc(timeout+11*time.Second, func() { s.kill(old) })
+		testcheck.Must(t, s.launchNewer("new").CheckProtocols(t.Context()))
+	})
+}
