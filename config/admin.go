@@ -37,7 +37,7 @@ func (g Gateway) validateAdminToken() error {
 	case g.AdminToken == mask:
 		return invalid("admin-token", "", "this is the mask that sqsgate check prints, not a token")
 	case g.AdminToken != "" && !matches(`^[!-~]{16,1000}$`, string(g.AdminToken)):
-		return invalid("admin-token", "", "want 16 to 1000 printable characters")
+		return invalid("admin-token", "", "want 16 to 1000 printable characters without spaces, also in --admin-token-file")
 	case g.AdminToken == "" && g.AdminProfiles && !loopback(g.AdminListen):
 		return invalid("admin-profiles", "", "needs --admin-token-file, because --admin-listen %s is not a loopback address", g.AdminListen)
 	}

@@ -45,12 +45,17 @@ func TestFilesWithAByteOrderMark(t *testing.T) {
 func TestEveryYAMLFileIsChecked(t *testing.T) {
 	repeated := "- &a " + strings.Repeat("x", 1<<16) + "\n- [" + strings.Repeat("*a,", 1<<10) + "]\n"
 	for text, want := range map[string]string{
-		"a: 1\n---\nb: 2\n":      "line 2: more than one YAML document",
-		"a: 1\n---\n*HUSHHUSH\n": "the alias *HU... has no anchor",
-		repeated:                 "line 2: the aliases make the file larger than 64 MiB",
-		"a: &a\n  <<: *a\n":      "line 2: an alias is inside",
-		"a: *HUSHHUSH\n":         "the alias *HU... has no anchor",
-		"a: 1\nb: \"HUSH\\q\"\n": "line 2: found unknown escape character",
+		"a: 1\n---\nb: 2\n":            "line 2: more than one YAML document",
+		"a: 1\n---\n*HUSHHUSH\n":       "the alias *HU... has no anchor",
+		repeated:                       "line 2: the aliases make the file larger than 64 MiB",
+		"a: &a\n  <<: *a\n":            "line 2: an alias is inside",
+		"a:\n- \u00a0HUSH\n":           "line 2 has the special space U+00A0",
+		"a: 1\nb: x\n  c:\u202fHUSH\n": "line 2 has the special space U+202F",
+		"a: 1\nb: !HUSH\n":             "line 2 has an anchor or a tag without a value",
+		"a: 1\nb: &HUSH\n":             "line 2 has an anchor or a tag without a value",
+		"a: 1\n# Z\xfcrich\n":          "line 2 is not valid UTF-8",
+		"a: *HUSHHUSH\n":               "the alias *HU... has no anchor",
+		"a: 1\nb: \"HUSH\\q\"\n":       "line 2: found unknown escape character",
 	} {
 		_, _, configErr := parse(t, []string{"--config={file}"}, nil, text)
 		_, _, definitionsErr := parse(t, []string{"--definitions={file}"}, nil, text)
@@ -72,4 +77,19 @@ func TestManyQueuesMayShareAnAnchor(t *testing.T) {
 
 	_, err := parseFile([]byte(file.String()))
 	testcheck.Must(t, err)
+}
+
+func TestSpecialSpacesInsideTextStay(t *testing.T) {
+	c, _, err := parse(t, []string{"--config={file}"}, nil, "queues: [{name: q, tags: {a: 10\u00a0km, b: '\u00a0x'}}]\n")
+	testcheck.Must(t, err)
+	if tags := c.Queues[0].Tags; tags["a"] != "10\u00a0km" || tags["b"] != "\u00a0x" {
+		t.Errorf("the tags are %q", tags)
+	}
+}
+
+func TestYAMLKeysFileIsNotBlamedForItsJSON(t *testing.T) {
+	_, err := ParseKeysFile([]byte("keys: []\n...\n# a comment\n"))
+	if got := fmt.Sprint(err); !strings.Contains(got, `its last line must be "..."`) || strings.Contains(got, "JSON") {
+		t.Errorf("got %v", err)
+	}
 }

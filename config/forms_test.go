@@ -66,11 +66,12 @@ func TestMistakesInTheFileAreExplained(t *testing.T) {
 	for file, want := range map[string]string{
 		"request_timeout: 10\n":                      "write 10s",
 		"fifo:\n\tthrottle_wait: 1s\n":               "line 2: found character that cannot start any token",
-		"fifo:\n\u00a0\u00a0throttle_wait: 1s\n":     "line 1: want a mapping",
-		"# a:\u00a0b\nregion:\u00a0eu-west-1\n":      "line 2: want a mapping",
+		"fifo:\n\u00a0\u00a0throttle_wait: 1s\n":     "line 2 has the special space U+00A0",
+		"# a:\u00a0b\nregion:\u00a0eu-west-1\n":      "line 2 has the special space U+00A0",
 		"queues:\n  -\u00a0name: q\n":                "line 2: want a list of queues",
 		"public_url: http://a\npublic-url: http://b": "already set on line 1",
-		"{admin_token:\u00a0HUSH}":                   `line 1: unknown key "admin_token:...": want a space`,
+		"{admin_token:\u00a0HUSH}":                   "line 1 has the special space U+00A0",
+		"{admin_token:HUSH}":                         `line 1: unknown key "admin_token:...": want a space`,
 		"log_level: debug,\n":                        `line 1: "debug," is not one of`,
 		"Local:\n  Host: localhost\n":                `line 1: unknown key "Local"`,
 	} {

@@ -93,6 +93,10 @@ func ParseKeysFile(raw []byte) (*KeysFile, error) {
 // incompleteError returns the error for a file that is not JSON, and does not end with endMarker. It has only the line
 // of the JSON parser's error, whose text quotes the file.
 func incompleteError(raw []byte) error {
+	if !bytes.Contains(raw, []byte(`"keys"`)) && !bytes.HasPrefix(bytes.TrimSpace(raw), []byte("{")) {
+		return fmt.Errorf("the file is incomplete or not a keys file: as YAML, its last line must be %q", endMarker)
+	}
+
 	line := 1
 	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(raw, new(any))); ok {
 		line += bytes.Count(raw[:max(syntax.Offset-1, 0)], []byte("\n"))

@@ -62,7 +62,7 @@ func readFile(part Part, path string) (string, error) {
 	if strings.Contains(path, "-----BEGIN") {
 		return "", &Error{Part: part, Err: errors.New("want the path of a file, not PEM text")}
 	}
-	raw, err := textfile.Read(path, textfile.MaxPEMBytes)
+	raw, err := textfile.ReadPEM(path)
 	if err != nil {
 		return "", &Error{part, path, err}
 	}

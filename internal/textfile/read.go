@@ -1,6 +1,7 @@
 package textfile
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"io/fs"
@@ -13,8 +14,8 @@ import (
 const (
 	// MaxSecretBytes bounds a file that holds a token, a password or a key.
 	MaxSecretBytes = 1 << 20
-	// MaxPEMBytes bounds a PEM file. The CA bundle of an operating system has about 250 KiB.
-	MaxPEMBytes = 4 << 20
+	// maxPEMBytes bounds a PEM file. The CA bundle of an operating system has about 250 KiB.
+	maxPEMBytes = 4 << 20
 )
 
 // Read returns the contents of a file or a pipe of at most maxBytes, which is a whole number of MiB. If they begin with
@@ -40,4 +41,11 @@ func Read(path string, maxBytes int) ([]byte, error) {
 		return nil, &fs.PathError{Op: "decode", Path: path, Err: err}
 	}
 	return text, nil
+}
+
+// ReadPEM is [Read] for certificates and keys. A bundle is often several files joined together, and a PEM parser would
+// silently skip a block that follows another file's byte order mark.
+func ReadPEM(path string) ([]byte, error) {
+	text, err := Read(path, maxPEMBytes)
+	return bytes.ReplaceAll(text, []byte("\uFEFF"), nil), err
 }

@@ -53,3 +53,11 @@ func TestErrorsNameThePath(t *testing.T) {
 		}
 	}
 }
+
+func TestJoinedPEMFilesLoseEveryMark(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "bundle.pem")
+	testcheck.Must(t, os.WriteFile(path, []byte("\uFEFFfirst\n\uFEFFsecond\n"), 0o600))
+	if got, err := ReadPEM(path); err != nil || string(got) != "first\nsecond\n" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}

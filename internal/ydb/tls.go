@@ -36,7 +36,7 @@ func (o *Options) tlsConfig(secure bool) (*tls.Config, error) {
 		if path == "" {
 			continue
 		}
-		pem, err := textfile.Read(path, textfile.MaxPEMBytes)
+		pem, err := textfile.ReadPEM(path)
 		if err != nil {
 			return nil, fmt.Errorf("reading the CA file: %w", err)
 		}
@@ -93,8 +93,8 @@ func (c *clientCertificate) load() error {
 }
 
 func (c *clientCertificate) readPair() (tls.Certificate, error) {
-	cert, certErr := textfile.Read(c.certFile, textfile.MaxPEMBytes)
-	key, keyErr := textfile.Read(c.keyFile, textfile.MaxPEMBytes)
+	cert, certErr := textfile.ReadPEM(c.certFile)
+	key, keyErr := textfile.ReadPEM(c.keyFile)
 	if err := cmp.Or(certErr, keyErr); err != nil {
 		return tls.Certificate{}, err
 	}

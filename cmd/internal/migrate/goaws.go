@@ -74,7 +74,7 @@ func readGoAWS(text, environment string) (*Plan, error) {
 	plan := new(Plan)
 	var all map[string]goAWSEnvironment
 	var document yaml.Node
-	err := yaml.Unmarshal([]byte(text), &document)
+	err := yaml.Unmarshal([]byte(strings.ToValidUTF8(text, "\uFFFD")), &document)
 	if err == nil && !document.IsZero() {
 		if err := yamlalias.Check(&document, maxFileBytes); err != nil {
 			return nil, err
