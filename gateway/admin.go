@@ -1,9 +1,8 @@
 package gateway
 
 import (
-	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/depth"
 	"sqsgate/gateway/internal/overview"
-	"sqsgate/gateway/movetask"
 )
 
 // Overview implements admin.Queues for a Server. It never creates a queue or keeps one loaded.
@@ -12,7 +11,10 @@ type Overview = overview.Overview
 // Overview returns the server's view for the admin API.
 func (s *Server) Overview() *Overview { return s.overview }
 
-// OpenReplay implements movetask.Replayer.
-func (s *Server) OpenReplay(t catalog.Task, resumed bool) movetask.Rounds {
-	return overview.OpenReplay(s.overview, t, resumed)
+// Mover returns what a movetask.Runner needs to run the server's tasks.
+func (s *Server) Mover() *overview.Mover { return s.mover }
+
+// NewDepthMetrics returns a collector for the server's queues. The caller registers and closes it.
+func (s *Server) NewDepthMetrics(opts depth.Options) *depth.Metrics {
+	return depth.NewMetrics(s.broker, s.opts.Logger, opts)
 }

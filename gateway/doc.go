@@ -15,8 +15,7 @@
 // move tasks are catalog records that package movetask runs. A declaration is a configuration file's entry for a queue
 // or SNS topic, which the gateway applies at startup (declare.go). Package pending keeps requests from overtaking it.
 //
-// Most work runs on the goroutine of its request. A call that starts goroutines waits for them. The exception is
-// DepthMetrics, which refreshes in the background after a scrape, and waits for the refresh in Close.
+// All work runs on the goroutine of its request. A call that starts goroutines waits for them.
 //
 // Each mutex is a field of the type that it guards, and none is held during network I/O.
 //

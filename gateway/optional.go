@@ -3,6 +3,7 @@ package gateway
 import (
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/internal/operator"
+	"sqsgate/gateway/internal/overview"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/movetask"
 )
@@ -17,9 +18,9 @@ var (
 	_ operator.CopyWarner   = (*Overview)(nil)
 	_ topics.Source         = (*Overview)(nil)
 
-	_ movetask.Bounder  = (*Server)(nil)
-	_ movetask.Counter  = (*Server)(nil)
-	_ movetask.Releaser = (*Server)(nil)
-	_ movetask.Replayer = (*Server)(nil)
-	_ movetask.Warner   = (*Server)(nil)
+	_ movetask.Bounder  = (*overview.Mover)(nil)
+	_ movetask.Counter  = (*overview.Mover)(nil)
+	_ movetask.Releaser = (*overview.Mover)(nil)
+	_ movetask.Replayer = (*overview.Mover)(nil)
+	_ movetask.Warner   = (*overview.Mover)(nil)
 )

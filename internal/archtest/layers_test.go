@@ -28,6 +28,7 @@ var layers = []layer{
 	{"gateway/internal/broker", []string{"gateway/api", "gateway/catalog", "gateway/forward", "gateway/homes", "gateway/internal/operator", "gateway/internal/sns", "gateway/internal/traffic", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the queue operations that all APIs share"},
 	{"gateway/internal/pending", []string{"gateway/api", "gateway/catalog", "gateway/sns", "internal"}, "the declarations that requests must not overtake; it only reads the catalog"},
 	{"gateway/internal/overview", []string{"gateway/admin", "gateway/api", "gateway/catalog", "gateway/forward", "gateway/internal/broker", "gateway/internal/operator", "gateway/internal/sns", "gateway/internal/traffic", "gateway/movetask", "consumer", "partition", "codec", "internal"}, "the operator's view of the queues; it reaches them through the broker"},
+	{"gateway/depth", []string{"gateway/catalog", "gateway/internal/broker", "gateway/internal/traffic", "consumer"}, "the metrics of each queue; it reads them through the broker"},
 	{"gateway/catalog/internal/appender", []string{"codec", "internal/repeats", "internal/retry", "internal/ydb"}, "the write session of the catalog's log; it knows no record"},
 	{"gateway/catalog/internal/scheme", []string{"gateway/catalog/internal/keylock", "internal/retry", "internal/ydb"}, "the catalog's unary calls to YDB; it knows no queue"},
 	{"gateway/catalog/internal/keylock", nil, "a leaf"},

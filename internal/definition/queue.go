@@ -59,3 +59,12 @@ type Consumers struct {
 	// Unknown means that there may be more, because a description has failed.
 	Unknown bool `json:"unknown,omitempty"`
 }
+
+// ListScope returns the value of ListHeader. It depends only on the access key, so that it reveals nothing
+// about the names of others. Only a key for all names covers the empty name.
+func ListScope(covers func(name string) bool) string {
+	if covers("") {
+		return ListAll
+	}
+	return ListRestricted
+}

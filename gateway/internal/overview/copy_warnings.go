@@ -63,8 +63,8 @@ func (o *Overview) CopyWarnings(ctx context.Context, name string, c operator.Cop
 	return warnings, nil
 }
 
-// TaskWarnings calls CopyWarnings for a move task or a replay. It ignores errors, because an invalid task fails when it runs.
-func TaskWarnings(ctx context.Context, o *Overview, t *catalog.Task) []string {
+// taskWarnings calls CopyWarnings for a move task or a replay. It ignores errors, because an invalid task fails when it runs.
+func taskWarnings(ctx context.Context, o *Overview, t *catalog.Task) []string {
 	values, _ := url.ParseQuery(t.Replay)
 	query, _ := admin.ParseMessageQuery(values, time.Time{})
 	warnings, _ := o.CopyWarnings(ctx, t.Source, operator.Copies{To: t.Destination, Replay: t.Replay != "", Since: query.Since})

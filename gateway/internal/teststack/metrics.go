@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"sqsgate/gateway"
+	"sqsgate/gateway/depth"
 	"sqsgate/internal/testcheck"
 )
 
@@ -19,7 +19,7 @@ type Scraper struct {
 }
 
 // NewScraper starts exporting the queue metrics of a stack.
-func NewScraper(t *testing.T, s *Stack, opts gateway.DepthOptions) Scraper {
+func NewScraper(t *testing.T, s *Stack, opts depth.Options) Scraper {
 	t.Helper()
 	m := s.Server.NewDepthMetrics(opts)
 	t.Cleanup(m.Close)
@@ -29,7 +29,7 @@ func NewScraper(t *testing.T, s *Stack, opts gateway.DepthOptions) Scraper {
 }
 
 // AllQueues returns options for [NewScraper] that cover every queue of an ordinary test.
-func AllQueues() gateway.DepthOptions { return gateway.DepthOptions{MaxQueues: 100} }
+func AllQueues() depth.Options { return depth.Options{MaxQueues: 100} }
 
 // Gather returns the values by the metric's short name and its label values, such as
 // "messages orders visible". It fails if the scrape waits.

@@ -73,7 +73,7 @@ func (r *taskRunner) configure(t testing.TB, opts *Options, log *slog.Logger) {
 func (r *taskRunner) start(s *Stack) {
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- r.runner.Run(ctx, s.Server) }()
+	go func() { done <- r.runner.Run(ctx, s.Server.Mover()) }()
 
 	s.T.Cleanup(func() {
 		stop()

@@ -270,7 +270,7 @@ func TestRestrictedTaskSparesFormerSources(t *testing.T) {
 	teststack.Run(t, teststack.WithPolicies(t, "off", func(o *gateway.Options) { runner = o.MoveTasks }), func(t *testing.T, s *teststack.Stack) {
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
-		running.Go(func() { testcheck.Must(t, runner.Run(ctx, s.Server)) })
+		running.Go(func() { testcheck.Must(t, runner.Run(ctx, s.Server.Mover())) })
 		defer running.Wait()
 		defer stop()
 		s.StoreQueue("shop-dead")

@@ -126,7 +126,7 @@ func runSharing(t *testing.T, seed uint64, hits *testfault.Hits) {
 		w.stack = s
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
-		running.Go(func() { testcheck.Must(t, runner.Run(ctx, s.Server)) })
+		running.Go(func() { testcheck.Must(t, runner.Run(ctx, s.Server.Mover())) })
 		defer running.Wait()
 		defer stop()
 		w.note("policies: %s; lookups add consumers: %t", mode, w.addsConsumers)

@@ -301,7 +301,7 @@ func TestLateAttempt(t *testing.T) {
 			ctx, cancel := context.WithCancel(l.t.Context())
 			defer cancel()
 			l.hold(1, cancel)
-			if moved, err := l.sender.Server.MoveMessages(ctx, "q.fifo", "to.fifo", 10); moved > 0 || err == nil {
+			if moved, err := l.sender.Server.Mover().MoveMessages(ctx, "q.fifo", "to.fifo", 10); moved > 0 || err == nil {
 				l.t.Fatalf("moved %d messages: %v", moved, err)
 			}
 			l.deliver()

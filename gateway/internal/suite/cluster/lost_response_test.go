@@ -103,11 +103,11 @@ func TestLostMoveIsInDoubt(t *testing.T) {
 		}
 		synctest.Wait() // A move takes only messages that are loaded.
 		l.lose(func() {
-			if moved, err := l.other.Server.MoveMessages(t.Context(), "q", "target", 2); err == nil {
+			if moved, err := l.other.Server.Mover().MoveMessages(t.Context(), "q", "target", 2); err == nil {
 				t.Errorf("moved %d without an error", moved)
 			}
 		}, func() {})
-		left, err := l.other.Server.VisibleMessages(t.Context(), "q")
+		left, err := l.other.Server.Mover().VisibleMessages(t.Context(), "q")
 		if arrived := l.home.Count(target, "ApproximateNumberOfMessages"); err != nil || left != 1 || arrived != 2 {
 			t.Errorf("%d messages are left and %d have arrived, want 1 and 2; %v", left, arrived, err)
 		}

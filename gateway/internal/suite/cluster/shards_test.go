@@ -345,7 +345,7 @@ func TestShardedDeadLettersAndMoveTask(t *testing.T) {
 		moved := 0
 		for round, n := 0, 1; n > 0 && round < 10; round++ { // as a move task does
 			var err error
-			n, err = f.All[round%3].Server.MoveMessages(t.Context(), "dead.fifo", "", 100)
+			n, err = f.All[round%3].Server.Mover().MoveMessages(t.Context(), "dead.fifo", "", 100)
 			testcheck.Must(t, err)
 			moved += n
 		}

@@ -91,7 +91,7 @@ func TestWholeQueueOperationsNeedADescription(t *testing.T) {
 		teststack.Run(t, teststack.WithPolicies(t, "off", teststack.WithoutKeys, teststack.ShortTimeout), func(t *testing.T, s *teststack.Stack) {
 			_, dead := s.CreateWithDeadLetters("", shards, "DelaySeconds", "60")
 			s.SendGrouped(dead, "a1")
-			ends, toMove, err := s.Server.EndOffsets(t.Context(), dead)
+			ends, toMove, err := s.Server.Mover().EndOffsets(t.Context(), dead)
 			if err != nil || toMove != 1 {
 				t.Fatalf("%d messages are to be moved, %v; want the delayed one", toMove, err)
 			}
@@ -101,7 +101,7 @@ func TestWholeQueueOperationsNeedADescription(t *testing.T) {
 			s.WantError("PurgeQueue", object{"QueueUrl": dead}, 503, "")
 			s.WantError("StartMessageMoveTask", object{"SourceArn": teststack.QueueARNPrefix + dead}, 503, "")
 			for _, source := range []string{dead, "missing"} {
-				if counts, err := s.Server.CountBelow(t.Context(), source, ends); err == nil {
+				if counts, err := s.Server.Mover().CountBelow(t.Context(), source, ends); err == nil {
 					t.Errorf("a move task has %+v left in %s, want an error", counts, source)
 				}
 			}

@@ -15,8 +15,8 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
-	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/depth"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
@@ -173,7 +173,7 @@ func TestDepthBoundAndFilter(t *testing.T) {
 		s.CreateQueue("b.fifo", object{"FifoQueue": "true"})
 		s.CreateQueue("c", nil)
 		s.CreateQueue("Filtered", teststack.RedriveTo("a"))
-		values := teststack.NewScraper(t, s, gateway.DepthOptions{MaxQueues: 2, Filter: regexp.MustCompile("^[a-z]")}).Refreshed()
+		values := teststack.NewScraper(t, s, depth.Options{MaxQueues: 2, Filter: regexp.MustCompile("^[a-z]")}).Refreshed()
 		want := map[string]float64{"info true false a": 1, "info false true b.fifo": 1, "depth_omitted": 1, "depth_unknown": 0, "traffic_omitted": 0}
 		for _, name := range []string{"a", "b.fifo"} {
 			want["retention_seconds "+name] = 345600
@@ -198,7 +198,7 @@ func TestDepthExportsImportantQueuesFirst(t *testing.T) {
 		s.CreateQueue("z-idle", teststack.RedriveTo("y-dlq"))
 		order := []string{"y-dlq", "x-backlog", "w-empty-dlq", "v-open", "a-idle"}
 		for maxQueues := 1; maxQueues <= len(order); maxQueues++ {
-			values := teststack.NewScraper(t, s, gateway.DepthOptions{MaxQueues: maxQueues}).Refreshed()
+			values := teststack.NewScraper(t, s, depth.Options{MaxQueues: maxQueues}).Refreshed()
 			for i, name := range order {
 				if _, exported := values["messages "+name+" visible"]; exported != (i < maxQueues) {
 					t.Errorf("with room for %d queues, %s is exported: %t", maxQueues, name, exported)
@@ -220,7 +220,7 @@ func TestDepthFindsBacklogAmongOmittedQueues(t *testing.T) {
 			s.Receive(s.CreateQueue(fmt.Sprint("q", i), nil), object{"WaitTimeSeconds": 0})
 		}
 		s.Call("SendMessage", object{"QueueUrl": s.CreateQueue("z", nil), "MessageBody": "m"})
-		metrics := teststack.NewScraper(t, s, gateway.DepthOptions{MaxQueues: 1})
+		metrics := teststack.NewScraper(t, s, depth.Options{MaxQueues: 1})
 		if _, exported := metrics.Refreshed()["messages z visible"]; exported {
 			t.Error("one refresh counted all omitted queues")
 		}

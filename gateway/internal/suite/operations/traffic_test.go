@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"sqsgate/gateway"
+	"sqsgate/gateway/depth"
 	"sqsgate/gateway/internal/console"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
@@ -174,7 +174,7 @@ func TestSummedTrafficEqualsWhatClientCounted(t *testing.T) {
 func TestTrafficHasItsOwnPlaces(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
-		metrics := teststack.NewScraper(t, s, gateway.DepthOptions{MaxQueues: 1, Filter: regexp.MustCompile("^[a-z]")})
+		metrics := teststack.NewScraper(t, s, depth.Options{MaxQueues: 1, Filter: regexp.MustCompile("^[a-z]")})
 		poll := func(url string) { s.Receive(url, object{"WaitTimeSeconds": 0}) }
 		want := func(exported string, polls, omitted float64) {
 			t.Helper()

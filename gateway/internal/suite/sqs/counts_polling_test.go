@@ -127,7 +127,7 @@ func TestSendsOfOtherGatewaysAreCounted(t *testing.T) {
 		testcheck.Elapse(time.Second)
 		f.Control.Silence("StreamRead", "/local/q")
 		others[0].SendToShard(q, 0, 1, "x")
-		if n, err := owner.Server.VisibleMessages(t.Context(), "q"); n != 1 || err != nil {
+		if n, err := owner.Server.Mover().VisibleMessages(t.Context(), "q"); n != 1 || err != nil {
 			t.Errorf("a move task counts %d messages, want 1: %v", n, err)
 		}
 		testcheck.Elapse(teststack.CountsLag - time.Second)

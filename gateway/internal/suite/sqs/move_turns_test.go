@@ -19,11 +19,11 @@ func TestRejectionPassesTheTurnOfAMove(t *testing.T) {
 			s.SendToShard(jobs, 1, 2, "first")
 			s.SendToShard(jobs, 1, 2, "second")
 			s.FailAll(jobs)
-			ends, _, err := s.Server.EndOffsets(t.Context(), dead)
+			ends, _, err := s.Server.Mover().EndOffsets(t.Context(), dead)
 			testcheck.Must(t, err)
 
 			for round, want := range []int{0, 1, 1} {
-				if moved, err := s.Server.MoveBelow(t.Context(), dead, "", ends, 1); moved != want {
+				if moved, err := s.Server.Mover().MoveBelow(t.Context(), dead, "", ends, 1); moved != want {
 					t.Errorf("%d shards: round %d moved %d messages, want %d: %v", shards, round, moved, want, err)
 				}
 				testcheck.Sleep(31 * time.Second) // The rejected message is visible again.

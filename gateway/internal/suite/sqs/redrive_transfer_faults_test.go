@@ -150,7 +150,7 @@ func openReplay(s *teststack.Stack, to string) movetask.Rounds {
 	s.CreateQueue(to, nil)
 	task, err := s.Catalog.StartTask(s.T.Context(), catalog.Task{ID: "r", Source: "q", Destination: to, Replay: "state=deleted", Owner: "test"})
 	testcheck.Must(s.T, err)
-	return s.Server.OpenReplay(task, false)
+	return s.Server.Mover().OpenReplay(task, false)
 }
 
 func TestReplayRepeatsEachRoundThatFails(t *testing.T) {
@@ -197,11 +197,11 @@ func TestMoveTaskCountsAMessageThatWasRejected(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
 		s.SendGrouped(s.CreateQueue("q", nil), "a1")
-		if moved, err := s.Server.MoveMessages(t.Context(), "q", "", 1); moved != 0 || err == nil {
+		if moved, err := s.Server.Mover().MoveMessages(t.Context(), "q", "", 1); moved != 0 || err == nil {
 			t.Fatalf("moved %d messages without a source, %v", moved, err)
 		}
 
-		if _, toMove, err := s.Server.EndOffsets(t.Context(), "q"); err != nil || toMove != 1 {
+		if _, toMove, err := s.Server.Mover().EndOffsets(t.Context(), "q"); err != nil || toMove != 1 {
 			t.Errorf("%d messages are to be moved, %v; want 1", toMove, err)
 		}
 	})

@@ -109,7 +109,7 @@ func (p *player) open(t *testing.T, option string) {
 	p.handler = s.Handler
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- moves.Run(ctx, s.Server) }()
+	go func() { done <- moves.Run(ctx, s.Server.Mover()) }()
 	t.Cleanup(func() {
 		cancel()
 		testcheck.Must(t, <-done)

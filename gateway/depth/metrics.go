@@ -1,4 +1,4 @@
-package gateway
+package depth
 
 import (
 	"context"
@@ -39,8 +39,8 @@ const (
 	omittedPerRefresh = 250
 )
 
-// DepthOptions configures DepthMetrics.
-type DepthOptions struct {
+// Options configures Metrics.
+type Options struct {
 	// MaxQueues bounds the exported queues. 0 exports none. Queues with messages come first, then dead-letter queues,
 	// then queues in use. The same limit applies separately to the queues with traffic counters.
 	MaxQueues int
@@ -51,7 +51,7 @@ type DepthOptions struct {
 	Wait time.Duration
 }
 
-// DepthMetrics is a prometheus.Collector of the depth and age of the queues that this gateway owns. A scrape reads the
+// Metrics is a prometheus.Collector of the depth and age of the queues that this gateway owns. A scrape reads the
 // in-memory counts of loaded queues and starts a refresh in the background, which gets counts from the topic server.
 // Nothing runs without scrapes. It also exports each queue's traffic at this gateway, whichever gateway owns the queue.
 //
@@ -60,10 +60,10 @@ type DepthOptions struct {
 // partition, up to 2,000 visible messages or 1 MiB, and 16 MiB of delayed messages. Later messages count as
 // visible. YDB returns a whole storage blob for even a small read, so a backlog that only grows is reread only
 // after five minutes, and then once an hour.
-type DepthMetrics struct {
+type Metrics struct {
 	broker *broker.Broker
 	log    *slog.Logger
-	opts   DepthOptions
+	opts   Options
 
 	messages, age, retention, info, omitted, unknown *prometheus.Desc
 	redriveIgnored                                   *prometheus.Desc
@@ -94,20 +94,20 @@ type depthSample struct {
 	failingSince   time.Time // zero if the last attempt succeeded
 }
 
-// NewDepthMetrics returns a collector for the server's queues. The caller registers and closes it.
-func (s *Server) NewDepthMetrics(opts DepthOptions) *DepthMetrics {
+// NewMetrics returns a collector for the broker's queues. The caller registers and closes it.
+func NewMetrics(b *broker.Broker, log *slog.Logger, opts Options) *Metrics {
 	desc := func(name, help string, labels ...string) *prometheus.Desc {
 		return prometheus.NewDesc(name, help, labels, nil)
 	}
-	return &DepthMetrics{
-		broker: s.broker, log: s.opts.Logger, opts: opts, samples: make(map[depthKey]depthSample),
+	return &Metrics{
+		broker: b, log: log, opts: opts, samples: make(map[depthKey]depthSample),
 		messages:  desc("sqsgate_queue_messages", "Messages in a queue, by state: visible, in_flight, delayed.", "queue", "state"),
 		age:       desc("sqsgate_queue_oldest_message_age_seconds", "Age of the oldest message of a queue in any state, or 0 if it is empty. Alert before it reaches sqsgate_queue_retention_seconds.", "queue"),
 		retention: desc("sqsgate_queue_retention_seconds", "Age at which the messages of a queue can be lost: its MessageRetentionPeriod, or the time for which its topic keeps unread messages if that is shorter.", "queue"),
 		info:      desc("sqsgate_queue_info", "Always 1. dead_letter is true if the redrive policy of a queue or subscription names the queue.", "queue", "fifo", "dead_letter"),
 		omitted:   desc("sqsgate_queue_depth_omitted", "Queues whose depth is not exported because of metrics.max_queues. Alert above 0."),
 		unknown:   desc("sqsgate_queue_depth_unknown", "Queues whose depth is not exported because they have not been counted in the last three minutes."),
-		traffic:   traffic.NewCollector(s.broker.Traffic, opts.MaxQueues, opts.Filter),
+		traffic:   traffic.NewCollector(b.Traffic, opts.MaxQueues, opts.Filter),
 
 		redriveIgnored: desc("sqsgate_queue_redrive_ignored",
 			"1 while the RedrivePolicy of a queue has no effect, because its dead-letter queue is missing or unusable. Otherwise the series is absent.", "queue"),
@@ -115,7 +115,7 @@ func (s *Server) NewDepthMetrics(opts DepthOptions) *DepthMetrics {
 }
 
 // Describe implements prometheus.Collector.
-func (m *DepthMetrics) Describe(out chan<- *prometheus.Desc) {
+func (m *Metrics) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{m.messages, m.age, m.retention, m.info, m.redriveIgnored, m.omitted, m.unknown} {
 		out <- d
 	}
@@ -123,7 +123,7 @@ func (m *DepthMetrics) Describe(out chan<- *prometheus.Desc) {
 }
 
 // Collect implements prometheus.Collector.
-func (m *DepthMetrics) Collect(out chan<- prometheus.Metric) {
+func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 	m.traffic.Collect(out)
 
 	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
@@ -163,7 +163,7 @@ func (m *DepthMetrics) Collect(out chan<- prometheus.Metric) {
 }
 
 // Close ends a running refresh and waits for it. Later scrapes start no refresh.
-func (m *DepthMetrics) Close() {
+func (m *Metrics) Close() {
 	m.mu.Lock()
 	m.closed = true
 	done := m.done
@@ -177,7 +177,7 @@ func (m *DepthMetrics) Close() {
 
 // selectQueues returns the queues that this gateway owns and the filter selects, ordered by their
 // importance to alerts and then by name. It drops the samples of all other queues.
-func (m *DepthMetrics) selectQueues(deadLetters map[string]bool) []*catalog.Queue {
+func (m *Metrics) selectQueues(deadLetters map[string]bool) []*catalog.Queue {
 	m.mu.Lock()
 	known := maps.Clone(m.samples)
 	m.mu.Unlock()
@@ -211,7 +211,7 @@ func (m *DepthMetrics) selectQueues(deadLetters map[string]bool) []*catalog.Queu
 }
 
 // current returns the depth of a queue and the time at which it was measured.
-func (m *DepthMetrics) current(ctx context.Context, q *catalog.Queue) (consumer.Depth, time.Time, bool) {
+func (m *Metrics) current(ctx context.Context, q *catalog.Queue) (consumer.Depth, time.Time, bool) {
 	m.mu.Lock()
 	sample := m.samples[depthKeyOf(q)]
 	m.mu.Unlock()
@@ -229,7 +229,7 @@ func (m *DepthMetrics) current(ctx context.Context, q *catalog.Queue) (consumer.
 // startRefresh starts to count the exported queues and some of the omitted ones, unless a refresh
 // is running or has just ended. It returns a channel that is closed when the latest refresh has
 // ended, or nil.
-func (m *DepthMetrics) startRefresh(exported, omitted []*catalog.Queue) <-chan struct{} {
+func (m *Metrics) startRefresh(exported, omitted []*catalog.Queue) <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	mayStart := !m.closed && !m.running && !time.Now().Before(m.pausedUntil)
@@ -255,7 +255,7 @@ func (m *DepthMetrics) startRefresh(exported, omitted []*catalog.Queue) <-chan s
 	return done
 }
 
-func (m *DepthMetrics) refresh(ctx context.Context, queues []*catalog.Queue) {
+func (m *Metrics) refresh(ctx context.Context, queues []*catalog.Queue) {
 	began := time.Now()
 	var g errgroup.Group
 	g.SetLimit(refreshWorkers)
@@ -275,7 +275,7 @@ func (m *DepthMetrics) refresh(ctx context.Context, queues []*catalog.Queue) {
 }
 
 // refreshQueue counts the messages of one queue. If the count keeps failing, only the first failure returns an error.
-func (m *DepthMetrics) refreshQueue(ctx context.Context, key depthKey) error {
+func (m *Metrics) refreshQueue(ctx context.Context, key depthKey) error {
 	q, found := m.broker.Catalog.Look(key.name)
 	if !found || q.Incarnation != key.incarnation {
 		return nil

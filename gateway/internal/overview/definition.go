@@ -1,4 +1,4 @@
-package gateway
+package overview
 
 import (
 	"context"
@@ -21,16 +21,17 @@ const (
 	maxUseChecks = 8
 )
 
-// definitionOf returns the YdbDefinition attribute, which is the queue's exported configuration as JSON. It loads no
-// queue, and does not fail if the topic cannot be described.
-func (s *Server) definitionOf(ctx context.Context, c *call, q *catalog.Queue) string {
-	d := definition.Queue{Attributes: q.Attributes, ExistingTopic: !q.OnOwnTopic(), Use: s.useOf(ctx, q)}
+// Definition returns the YdbDefinition attribute, which is the queue's exported configuration as JSON. It loads no
+// queue, and does not fail if the topic cannot be described. It names only the consumers whose queues the caller
+// may list, and counts the others.
+func (o *Overview) Definition(ctx context.Context, q *catalog.Queue, mayList func(queue string) bool) string {
+	d := definition.Queue{Attributes: q.Attributes, ExistingTopic: !q.OnOwnTopic(), Use: o.useOf(ctx, q)}
 	if len(q.Attributes)+len(q.Tags) == 0 {
-		d.UnusedConsumer = s.opts.Catalog.AltersOnUse(ctx, q)
+		d.UnusedConsumer = o.broker.Catalog.AltersOnUse(ctx, q)
 	}
-	d.Others = s.consumersOfOthers(ctx, c, q)
-	d.DefaultConsumer = s.opts.DefaultConsumer
-	d.InMemory = s.opts.InMemory
+	d.Others = o.consumersOfOthers(ctx, q, mayList)
+	d.DefaultConsumer = o.broker.DefaultConsumer
+	d.InMemory = o.opts.InMemory
 
 	text, _ := json.Marshal(d) // strings always encode
 	return string(text)
@@ -38,12 +39,12 @@ func (s *Server) definitionOf(ctx context.Context, c *call, q *catalog.Queue) st
 
 // useOf reports whether a queue with a non-default consumer (topic@consumer) has been used, or has only been looked up.
 // It returns "" for the default consumer.
-func (s *Server) useOf(ctx context.Context, q *catalog.Queue) definition.Use {
+func (o *Overview) useOf(ctx context.Context, q *catalog.Queue) definition.Use {
 	if _, consumer := api.SplitName(q.Name); consumer == "" {
 		return ""
 	}
 
-	switch onlyFound, err := s.opts.Catalog.CheckOnlyFound(ctx, q); {
+	switch onlyFound, err := o.broker.Catalog.CheckOnlyFound(ctx, q); {
 	case err != nil:
 		return definition.Unknown
 	case onlyFound:
@@ -54,16 +55,16 @@ func (s *Server) useOf(ctx context.Context, q *catalog.Queue) definition.Use {
 
 // consumersOfOthers returns the consumers that other applications have on the topic of q. A consumer that was looked
 // up as a queue but never used counts as another application's.
-func (s *Server) consumersOfOthers(ctx context.Context, c *call, q *catalog.Queue) *definition.Consumers {
-	all, err := s.broker.TopicConsumers(ctx, q)
+func (o *Overview) consumersOfOthers(ctx context.Context, q *catalog.Queue, mayList func(queue string) bool) *definition.Consumers {
+	all, err := o.broker.TopicConsumers(ctx, q)
 	all = slices.DeleteFunc(all, func(one broker.TopicConsumer) bool { return one.Name == q.Consumer })
-	uses := s.usesOf(ctx, all)
+	uses := o.usesOf(ctx, all)
 
 	others := &definition.Consumers{Unknown: err != nil || slices.Contains(uses, definition.Unknown)}
 	for i, one := range all {
 		switch {
 		case one.Kind != broker.OtherConsumer && uses[i] != definition.LookedUp:
-		case c.caller == nil || c.caller.Allows("ListQueues", one.Queue):
+		case mayList(one.Queue):
 			others.Names = append(others.Names, one.Name)
 		default:
 			others.Hidden++
@@ -73,7 +74,7 @@ func (s *Server) consumersOfOthers(ctx context.Context, c *call, q *catalog.Queu
 }
 
 // usesOf calls useOf in parallel for each consumer that is a queue.
-func (s *Server) usesOf(ctx context.Context, consumers []broker.TopicConsumer) []definition.Use {
+func (o *Overview) usesOf(ctx context.Context, consumers []broker.TopicConsumer) []definition.Use {
 	ctx, cancel := context.WithTimeout(ctx, usesTimeout)
 	defer cancel()
 
@@ -83,7 +84,7 @@ func (s *Server) usesOf(ctx context.Context, consumers []broker.TopicConsumer) [
 	for i, one := range consumers {
 		if one.Kind == broker.QueueConsumer && one.Entry != nil {
 			group.Go(func() error {
-				uses[i] = s.useOf(ctx, one.Entry)
+				uses[i] = o.useOf(ctx, one.Entry)
 				return nil
 			})
 		}
@@ -91,13 +92,4 @@ func (s *Server) usesOf(ctx context.Context, consumers []broker.TopicConsumer) [
 
 	_ = group.Wait() // useOf reports a failure as definition.Unknown.
 	return uses
-}
-
-// listScope returns the value of definition.ListHeader. It depends only on the access key, so that it reveals nothing
-// about the names of others. Only a key for all names covers the empty name.
-func listScope(covers func(name string) bool) string {
-	if covers("") {
-		return definition.ListAll
-	}
-	return definition.ListRestricted
 }
