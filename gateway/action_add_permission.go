@@ -5,6 +5,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/request"
 )
 
 // addPermission serves AddPermission, which adds a statement to the queue's Policy.
@@ -12,8 +13,8 @@ import (
 // Limits: an unused label of 1-80 letters, digits, - and _; 7 actions; 50 accounts of 12 digits.
 // A policy of more than 20 statements or 8192 bytes is rejected with OverLimit.
 // Divergence: accounts are not looked up.
-func (s *Server) addPermission(ctx context.Context, c *call, r *api.AddPermissionRequest) (*api.Nothing, error) {
-	c.event.target = s.queueInURL(c, r.QueueURL)
+func (s *Server) addPermission(ctx context.Context, c *request.Call, r *api.AddPermissionRequest) (*api.Nothing, error) {
+	c.Event.Target = s.queueInURL(c, r.QueueURL)
 	if err := api.CheckPermission(r); err != nil {
 		return nil, err
 	}
@@ -24,12 +25,12 @@ func (s *Server) addPermission(ctx context.Context, c *call, r *api.AddPermissio
 
 // changePolicy replaces the Policy of a queue with the result of the function change. An empty string means no
 // policy.
-func (s *Server) changePolicy(ctx context.Context, c *call, queueURL string, change func(policy, arn string) (string, error)) (*api.Nothing, error) {
+func (s *Server) changePolicy(ctx context.Context, c *request.Call, queueURL string, change func(policy, arn string) (string, error)) (*api.Nothing, error) {
 	q, err := s.queue(ctx, c, queueURL)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.guard.mayChangePolicy(c, &q.Queue); err != nil {
+	if err := s.guard.MayChangePolicy(c.Auth(), &q.Queue); err != nil {
 		return nil, err
 	}
 	_, err = s.opts.Catalog.Update(ctx, q.Name, func(now catalog.Queue) (map[string]string, error) {

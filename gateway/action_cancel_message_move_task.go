@@ -7,6 +7,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/request"
 )
 
 // cancelMessageMoveTask serves CancelMessageMoveTask. A RUNNING task is CANCELLING until the moves
@@ -14,7 +15,7 @@ import (
 //
 // Errors: InvalidParameterValue for a malformed handle or a task that is not RUNNING;
 // ResourceNotFoundException for an unknown queue or task.
-func (s *Server) cancelMessageMoveTask(ctx context.Context, c *call, r *api.CancelMoveTaskRequest) (*api.CancelMoveTaskResult, error) {
+func (s *Server) cancelMessageMoveTask(ctx context.Context, c *request.Call, r *api.CancelMoveTaskRequest) (*api.CancelMoveTaskResult, error) {
 	handle, err := api.ParseTaskHandle(r.TaskHandle)
 	if err != nil {
 		return nil, err
@@ -23,7 +24,7 @@ func (s *Server) cancelMessageMoveTask(ctx context.Context, c *call, r *api.Canc
 	if err != nil {
 		return nil, err
 	}
-	c.event.queue = source.Name
+	c.Event.Queue = source.Name
 	task, err := s.opts.MoveTasks.Cancel(ctx, source.Name, handle.TaskID)
 	if errors.Is(err, catalog.ErrNotFound) {
 		if slices.ContainsFunc(s.opts.Catalog.Tasks(source.Name), func(t catalog.Task) bool { return t.ID == handle.TaskID }) {

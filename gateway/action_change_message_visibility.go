@@ -7,6 +7,8 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/apierr"
+	"sqsgate/gateway/internal/request"
 )
 
 // changeMessageVisibility serves ChangeMessageVisibility.
@@ -14,7 +16,7 @@ import (
 // Limits: 0-43200 s, and not beyond 12 hours after the receive. Errors:
 // ReceiptHandleIsInvalid; InvalidParameterValue for a number out of range and
 // for a message that no longer exists (AWS does not return MessageNotInflight here).
-func (s *Server) changeMessageVisibility(ctx context.Context, c *call, r *api.ChangeMessageVisibilityRequest) (*api.Nothing, error) {
+func (s *Server) changeMessageVisibility(ctx context.Context, c *request.Call, r *api.ChangeMessageVisibilityRequest) (*api.Nothing, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
 	if err != nil {
 		return nil, err
@@ -27,9 +29,9 @@ func (s *Server) changeMessageVisibility(ctx context.Context, c *call, r *api.Ch
 	})
 	s.countExpiredHandles(q, errs)
 	if errs[0] != nil {
-		return nil, handleError(errs[0], r.ReceiptHandle, r.Visibility.Value)
+		return nil, apierr.OfHandle(errs[0], r.ReceiptHandle, r.Visibility.Value)
 	}
-	c.event.messages = 1
+	c.Event.Messages = 1
 	return &api.Nothing{}, nil
 }
 

@@ -4,13 +4,15 @@ import (
 	"context"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/apierr"
+	"sqsgate/gateway/internal/request"
 )
 
 // deleteMessage serves DeleteMessage.
 //
 // Errors: ReceiptHandleIsInvalid for a handle that this server did not issue; InvalidParameterValue on a FIFO queue if
 // the visibility timeout has expired. On a standard queue, a handle that was once valid never causes an error.
-func (s *Server) deleteMessage(ctx context.Context, c *call, r *api.DeleteMessageRequest) (*api.Nothing, error) {
+func (s *Server) deleteMessage(ctx context.Context, c *request.Call, r *api.DeleteMessageRequest) (*api.Nothing, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
 	if err != nil {
 		return nil, err
@@ -19,11 +21,11 @@ func (s *Server) deleteMessage(ctx context.Context, c *call, r *api.DeleteMessag
 		return nil, err
 	}
 	errs := s.broker.Delete(ctx, q, []string{r.ReceiptHandle})
-	c.traffic.noteDeleted(q, errs)
+	c.Traffic.NoteDeleted(q, errs)
 	s.countExpiredHandles(q, errs)
 	if errs[0] != nil {
-		return nil, handleError(errs[0], r.ReceiptHandle, 0)
+		return nil, apierr.OfHandle(errs[0], r.ReceiptHandle, 0)
 	}
-	c.event.messages = 1
+	c.Event.Messages = 1
 	return &api.Nothing{}, nil
 }

@@ -4,11 +4,12 @@ import (
 	"context"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/request"
 )
 
 // deleteMessageBatch serves DeleteMessageBatch: 1-10 entries, each with the
 // errors of DeleteMessage.
-func (s *Server) deleteMessageBatch(ctx context.Context, c *call, r *api.HandleBatchRequest) (*api.BatchResult, error) {
+func (s *Server) deleteMessageBatch(ctx context.Context, c *request.Call, r *api.HandleBatchRequest) (*api.BatchResult, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
 	if err != nil {
 		return nil, err
@@ -25,7 +26,7 @@ func (s *Server) deleteMessageBatch(ctx context.Context, c *call, r *api.HandleB
 	}
 
 	errs := s.broker.Delete(ctx, q, handles)
-	c.traffic.noteDeleted(q, errs)
+	c.Traffic.NoteDeleted(q, errs)
 	s.countExpiredHandles(q, errs)
 	return b.handleResult(c, r.Entries, errs)
 }

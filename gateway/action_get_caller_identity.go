@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"sqsgate/gateway/internal/request"
 	"sqsgate/gateway/wire"
 )
 
@@ -13,16 +14,7 @@ const getCallerIdentity = "GetCallerIdentity"
 
 // callerIdentity serves STS GetCallerIdentity. As at AWS it needs no permission. Without
 // authentication the caller is the account's root user.
-func (s *Server) callerIdentity(_ context.Context, c *call, _ *wire.Input, out *wire.Encoder) error {
-	out.CallerIdentity(s.opts.Account, s.opts.callerARN(c), cmp.Or(c.sender(), s.opts.Account))
+func (s *Server) callerIdentity(_ context.Context, c *request.Call, _ *wire.Input, out *wire.Encoder) error {
+	out.CallerIdentity(s.opts.Account, s.guard.CallerARN(c.Auth()), cmp.Or(c.Sender(), s.opts.Account))
 	return nil
-}
-
-// callerARN returns the IAM ARN of the caller. c is nil while the gateway applies its own configuration.
-func (o *Options) callerARN(c *call) string {
-	resource := "root"
-	if c != nil && c.caller != nil {
-		resource = "user/" + c.caller.Principal
-	}
-	return "arn:aws:iam::" + o.Account + ":" + resource
 }

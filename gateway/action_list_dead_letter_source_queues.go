@@ -5,11 +5,12 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/request"
 )
 
 // listDeadLetterSourceQueues serves ListDeadLetterSourceQueues, which lists the queues whose
 // RedrivePolicy names this queue. Pagination works as in ListQueues.
-func (s *Server) listDeadLetterSourceQueues(ctx context.Context, c *call, r *api.ListSourcesRequest) (*api.ListSourcesResult, error) {
+func (s *Server) listDeadLetterSourceQueues(ctx context.Context, c *request.Call, r *api.ListSourcesRequest) (*api.ListSourcesResult, error) {
 	maxResults, err := api.CheckList(r.MaxResults)
 	if err != nil {
 		return nil, err
@@ -23,8 +24,8 @@ func (s *Server) listDeadLetterSourceQueues(ctx context.Context, c *call, r *api
 		return nil, err
 	}
 	redrives := s.broker.RedrivesTo(q.Name)
-	names := s.opts.Catalog.Select(after, maxResults+1, func(q catalog.Queue) bool { return redrives(q) && c.may(q.Name) })
+	names := s.opts.Catalog.Select(after, maxResults+1, func(q catalog.Queue) bool { return redrives(q) && c.May(q.Name) })
 	res := &api.ListSourcesResult{}
-	res.QueueURLs, res.NextToken = s.page(c.request, names, maxResults, r.MaxResults.Set)
+	res.QueueURLs, res.NextToken = s.page(c.HTTP, names, maxResults, r.MaxResults.Set)
 	return res, nil
 }

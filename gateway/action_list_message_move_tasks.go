@@ -5,12 +5,13 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/request"
 )
 
 // listMessageMoveTasks serves ListMessageMoveTasks. It returns up to MaxResults (1-10, default 1)
 // tasks of a queue, newest first. Only a RUNNING task includes its handle.
 // Errors: ResourceNotFoundException.
-func (s *Server) listMessageMoveTasks(ctx context.Context, c *call, r *api.ListMoveTasksRequest) (*api.ListMoveTasksResult, error) {
+func (s *Server) listMessageMoveTasks(ctx context.Context, c *request.Call, r *api.ListMoveTasksRequest) (*api.ListMoveTasksResult, error) {
 	maxResults, err := api.CheckListMoveTasks(r)
 	if err != nil {
 		return nil, err
@@ -19,7 +20,7 @@ func (s *Server) listMessageMoveTasks(ctx context.Context, c *call, r *api.ListM
 	if err != nil {
 		return nil, err
 	}
-	c.event.queue = source.Name
+	c.Event.Queue = source.Name
 	res := &api.ListMoveTasksResult{}
 	tasks := s.opts.Catalog.MoveTasks(source.Name)
 	for _, t := range tasks[:min(maxResults, len(tasks))] {

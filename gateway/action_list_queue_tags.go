@@ -6,10 +6,11 @@ import (
 	"slices"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/request"
 )
 
 // listQueueTags serves ListQueueTags; Tags is absent when there are none.
-func (s *Server) listQueueTags(ctx context.Context, c *call, r *api.QueueRequest) (*api.TagsResult, error) {
+func (s *Server) listQueueTags(ctx context.Context, c *request.Call, r *api.QueueRequest) (*api.TagsResult, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
 	if err != nil {
 		return nil, err

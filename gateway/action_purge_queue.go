@@ -6,12 +6,13 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/request"
 )
 
 // purgeQueue serves PurgeQueue: everything sent before the call is removed, in
 // flight or not. Errors: PurgeQueueInProgress within the PurgeCooldown.
 // Divergence: the purge is complete when the response is sent.
-func (s *Server) purgeQueue(ctx context.Context, c *call, r *api.QueueRequest) (*api.Nothing, error) {
+func (s *Server) purgeQueue(ctx context.Context, c *request.Call, r *api.QueueRequest) (*api.Nothing, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
 	if err != nil {
 		return nil, err

@@ -4,12 +4,13 @@ import (
 	"context"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/request"
 )
 
 // removePermission serves RemovePermission, which removes the statement with the given label.
 // Removing the last statement removes the Policy.
-func (s *Server) removePermission(ctx context.Context, c *call, r *api.RemovePermissionRequest) (*api.Nothing, error) {
-	c.event.target = s.queueInURL(c, r.QueueURL)
+func (s *Server) removePermission(ctx context.Context, c *request.Call, r *api.RemovePermissionRequest) (*api.Nothing, error) {
+	c.Event.Target = s.queueInURL(c, r.QueueURL)
 	if r.Label == "" {
 		return nil, api.Missing("Label")
 	}

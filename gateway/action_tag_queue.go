@@ -4,11 +4,12 @@ import (
 	"context"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/request"
 )
 
 // tagQueue serves TagQueue. Limits: 50 tags per queue, keys of 1-128 and values of
 // 0-256 characters.
-func (s *Server) tagQueue(ctx context.Context, c *call, r *api.TagQueueRequest) (*api.Nothing, error) {
+func (s *Server) tagQueue(ctx context.Context, c *request.Call, r *api.TagQueueRequest) (*api.Nothing, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
 	if err != nil {
 		return nil, err
@@ -19,7 +20,7 @@ func (s *Server) tagQueue(ctx context.Context, c *call, r *api.TagQueueRequest) 
 	if err := api.CheckTags(r.Tags, q.Tags); err != nil {
 		return nil, err
 	}
-	if err := s.guard.mayChangeTags(c, &q.Queue); err != nil {
+	if err := s.guard.MayChangeTags(c.Auth(), &q.Queue); err != nil {
 		return nil, err
 	}
 	_, err = s.opts.Catalog.SetTags(ctx, q.Name, r.Tags, nil)

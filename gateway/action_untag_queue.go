@@ -4,10 +4,11 @@ import (
 	"context"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/request"
 )
 
 // untagQueue serves UntagQueue. Keys that do not exist are ignored.
-func (s *Server) untagQueue(ctx context.Context, c *call, r *api.UntagQueueRequest) (*api.Nothing, error) {
+func (s *Server) untagQueue(ctx context.Context, c *request.Call, r *api.UntagQueueRequest) (*api.Nothing, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
 	if err != nil {
 		return nil, err
@@ -15,7 +16,7 @@ func (s *Server) untagQueue(ctx context.Context, c *call, r *api.UntagQueueReque
 	if len(r.Keys) == 0 {
 		return nil, api.Missing("TagKeys")
 	}
-	if err := s.guard.mayChangeTags(c, &q.Queue); err != nil {
+	if err := s.guard.MayChangeTags(c.Auth(), &q.Queue); err != nil {
 		return nil, err
 	}
 	_, err = s.opts.Catalog.SetTags(ctx, q.Name, nil, r.Keys)

@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
-	"slices"
 	"strings"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/apierr"
 	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/request"
 	"sqsgate/gateway/peer"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns"
@@ -28,30 +29,23 @@ func isAdministrative(action string) bool {
 	return false
 }
 
-// isDenial reports whether a request failed authentication or authorization.
-func isDenial(err error) bool {
-	return err != nil && slices.Contains([]api.Kind{
-		api.AccessDenied, api.SignatureDoesNotMatch, api.MissingAuthenticationToken, api.IncompleteSignature, api.InvalidClientTokenID,
-	}, toAPIError(err).Kind)
-}
-
 // auditRequest records a finished request if it was denied or administrative.
-func (s *Server) auditRequest(r *http.Request, e *event) {
-	denied := isDenial(e.cause)
-	if !denied && !isAdministrative(e.action) {
+func (s *Server) auditRequest(r *http.Request, c *request.Call) {
+	denied := apierr.IsDenial(c.Event.Cause)
+	if !denied && !isAdministrative(c.Action) {
 		return
 	}
-	record := s.auditEvent(r, e)
-	record.Action = e.action
-	record.Resource = cmp.Or(e.topic, e.queue, e.target)
-	record.Detail = e.auditDetail()
+	record := s.auditEvent(r, c)
+	record.Action = c.Action
+	record.Resource = cmp.Or(c.Event.Topic, c.Event.Queue, c.Event.Target)
+	record.Detail = auditDetail(c)
 	// Error messages can quote the request, so only the code is recorded.
-	record.Reason = e.code
+	record.Reason = c.Event.Code
 	switch {
 	case denied:
 		record.Outcome = audit.Denied
-		record.Policy = e.policy
-	case e.status != http.StatusOK:
+		record.Policy = c.PolicyDenial
+	case c.Event.Status != http.StatusOK:
 		record.Outcome = audit.Failure
 	}
 	if record.Action == "" { // the request was denied before the body was decoded
@@ -59,31 +53,31 @@ func (s *Server) auditRequest(r *http.Request, e *event) {
 			record.Action = action
 		}
 	}
-	if bad, ok := errors.AsType[*sigv4.Error](e.cause); ok && bad.Reason == sigv4.UnknownKey {
+	if bad, ok := errors.AsType[*sigv4.Error](c.Event.Cause); ok && bad.Reason == sigv4.UnknownKey {
 		record.AccessKeyID = maskUnknownKey(record.AccessKeyID)
 	}
 	s.opts.Audit.Record(record)
 }
 
 // auditAutoCreate records a queue that a request created implicitly.
-func (s *Server) auditAutoCreate(c *call, name string) {
+func (s *Server) auditAutoCreate(c *request.Call, name string) {
 	if s.opts.Audit == nil {
 		return
 	}
-	record := s.auditEvent(c.request, c.event)
+	record := s.auditEvent(c.HTTP, c)
 	record.Action = "CreateQueue"
 	record.Resource = name
-	record.Detail = "created automatically by " + c.event.action
+	record.Detail = "created automatically by " + c.Action
 	s.opts.Audit.Record(record)
 }
 
 // auditEvent returns an audit event with a successful outcome, which identifies the caller.
-func (s *Server) auditEvent(r *http.Request, e *event) audit.Event {
+func (s *Server) auditEvent(r *http.Request, c *request.Call) audit.Event {
 	record := audit.FromRequest("sqs", r)
 	record.Outcome = audit.Success
-	record.RequestID = e.requestID
-	record.Principal = e.principal
-	if s.callers.Load() != nil {
+	record.RequestID = c.Event.RequestID
+	record.Principal = c.Event.Principal
+	if s.guard.Callers() != nil {
 		record.AccessKeyID = sigv4.AccessKeyID(r)
 	}
 	if client, ok := peer.ForwardedFor(r, s.opts.Forwarders); ok {
@@ -102,23 +96,23 @@ func maskUnknownKey(id string) string {
 }
 
 // auditDetail returns the field "detail" of a request's audit record.
-func (e *event) auditDetail() string {
-	detail := detailOf(e.change)
-	if e.endpoint == "" {
+func auditDetail(c *request.Call) string {
+	detail := detailOf(c.Change)
+	if c.Event.Endpoint == "" {
 		return detail
 	}
-	return strings.TrimSpace(detail + " " + e.endpoint)
+	return strings.TrimSpace(detail + " " + c.Event.Endpoint)
 }
 
 // detailOf names what a request changes. Values are left out, because tags and policies are free text.
-func detailOf(request any) string {
-	switch r := request.(type) {
+func detailOf(change any) string {
+	switch r := change.(type) {
 	case *api.CreateQueueRequest:
-		return joinedKeys(r.Attributes)
+		return human.Keys(r.Attributes)
 	case *api.SetQueueAttributesRequest:
-		return joinedKeys(r.Attributes)
+		return human.Keys(r.Attributes)
 	case *api.TagQueueRequest:
-		return joinedKeys(r.Tags)
+		return human.Keys(r.Tags)
 	case *api.UntagQueueRequest:
 		return strings.Join(r.Keys, ",")
 	case *api.AddPermissionRequest:
@@ -128,12 +122,12 @@ func detailOf(request any) string {
 	case *api.StartMoveTaskRequest:
 		return r.DestinationARN
 	case *sns.CreateTopicRequest:
-		return joinedKeys(r.Attributes)
+		return human.Keys(r.Attributes)
 	case *sns.SubscribeRequest:
 		if _, ok := broker.ParseARN(r.Endpoint); !ok {
 			return "" // the endpoints of other protocols can hold passwords
 		}
-		return strings.TrimSpace(r.Endpoint + " " + joinedKeys(r.Attributes))
+		return strings.TrimSpace(r.Endpoint + " " + human.Keys(r.Attributes))
 	case *sns.SetAttributeRequest:
 		return r.ARN + " " + r.Name
 	case *sns.PermissionRequest:
@@ -141,7 +135,7 @@ func detailOf(request any) string {
 	case *sns.ResourceRequest:
 		return r.ARN
 	case *sns.TagRequest:
-		return joinedKeys(r.Tags)
+		return human.Keys(r.Tags)
 	case *sns.UntagRequest:
 		return strings.Join(r.Keys, ",")
 	}

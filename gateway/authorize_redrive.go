@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/gateway/auth"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/operator"
+	"sqsgate/gateway/internal/request"
 )
 
 // These bound the search of a dead-letter queue for the queues to which its messages would return.
@@ -21,23 +23,23 @@ const (
 
 // mustConfine reports whether a task without a destination could return messages to a queue to which its caller may not
 // send. mayMove has checked only the queues that still use the dead-letter queue. t.Cursor must be set.
-func (s *Server) mustConfine(ctx context.Context, c *call, source *broker.Queue, t *catalog.Task) bool {
+func (s *Server) mustConfine(ctx context.Context, c *request.Call, source *broker.Queue, t *catalog.Task) bool {
 	switch {
 	case t.Destination != "":
 		return false
-	case c.caller != nil && !c.caller.Allows("SendMessage", ""):
+	case c.Caller != nil && !c.Caller.Allows("SendMessage", ""):
 		return true
-	case !s.guard.mayDenySends(c):
+	case !s.guard.MayDenySends(c.Auth()):
 		return false
-	case s.opts.Policies != policiesDeny || t.Cursor == "":
+	case s.opts.Policies != auth.ModeDeny || t.Cursor == "":
 		return true
 	}
 
 	origins, complete := s.originsOf(ctx, source)
 	for name := range origins {
 		q, _ := s.opts.Catalog.Look(name)
-		q.Name = cmp.Or(q.Name, s.guard.canonical(name))
-		if s.guard.deniesSend(s.guard.sendBy(c), &q) {
+		q.Name = cmp.Or(q.Name, s.guard.Canonical(name))
+		if s.guard.DeniesSendTo(c.Auth(), &q) {
 			return true
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/request"
 )
 
 const (
@@ -68,8 +69,8 @@ const smallPoll = 2 << 10
 // freeBody returns the request body of a long poll to the memory budget before the poll waits. A small body stays in
 // memory uncounted, and MaxInFlight bounds the number of such bodies. For a large body, the decoded fields are copied
 // so that the body can be garbage collected.
-func (s *Server) freeBody(c *call, r *api.ReceiveMessageRequest) {
-	if cap(c.body) > smallPoll {
+func (s *Server) freeBody(c *request.Call, r *api.ReceiveMessageRequest) {
+	if cap(c.Body) > smallPoll {
 		r.QueueURL = strings.Clone(r.QueueURL)
 		r.AttemptID.Value = strings.Clone(r.AttemptID.Value)
 		for _, names := range [][]string{r.AttributeNames, r.SystemAttributeNames, r.MessageAttributeNames} {
@@ -77,13 +78,13 @@ func (s *Server) freeBody(c *call, r *api.ReceiveMessageRequest) {
 				names[i] = strings.Clone(name)
 			}
 		}
-		c.event.action = strings.Clone(c.event.action)
-		c.event.queue = strings.Clone(c.event.queue)
-		c.input.Forget()
+		c.Action = strings.Clone(c.Action)
+		c.Event.Queue = strings.Clone(c.Event.Queue)
+		c.Input.Forget()
 	}
-	s.bodies.free(c.body)
-	c.use.leave(int64(cap(c.body)))
-	c.body = nil
+	s.bodies.free(c.Body)
+	c.Use.Leave(int64(cap(c.Body)))
+	c.Body = nil
 }
 
 // readPieces reads a body into a growing buffer. It is used when memory is short or the length is unknown.

@@ -12,6 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/auth"
+	"sqsgate/gateway/internal/request"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/wire"
 	"sqsgate/internal/testcheck"
@@ -49,7 +52,7 @@ func TestAnnouncedBodiesCostNothing(t *testing.T) {
 	t.Parallel()
 	const limit = 32 << 20
 	s := newTestServer(func(o *Options) { o.MaxInFlightBytes = limit })
-	s.routes["ListQueues"] = route{run: func(context.Context, *call, *wire.Input, *wire.Encoder) error { return nil }}
+	s.routes["ListQueues"] = route{run: func(context.Context, *request.Call, *wire.Input, *wire.Encoder) error { return nil }}
 	address := listening(t, s)
 	announce(t, address, 100, maxBody, "")
 	testcheck.Eventually(t, 10*time.Second, "the announced bodies are waited for", func() bool {
@@ -95,7 +98,7 @@ func TestChunkedBodiesCountAsTheyAre(t *testing.T) {
 	const limit, waiting = 32 << 20, 200
 	s := newTestServer(func(o *Options) { o.MaxInFlightBytes = limit })
 	leave, entered := make(chan struct{}), make(chan struct{}, waiting)
-	s.routes["ListQueues"] = route{run: func(context.Context, *call, *wire.Input, *wire.Encoder) error {
+	s.routes["ListQueues"] = route{run: func(context.Context, *request.Call, *wire.Input, *wire.Encoder) error {
 		entered <- struct{}{}
 		<-leave
 		return nil
@@ -172,5 +175,30 @@ func TestOverloadIsLoggedOnce(t *testing.T) {
 	}
 	if fmt.Sprint(lines) != "[1 1000 1000]" {
 		t.Errorf("lines for %v refusals", lines)
+	}
+}
+
+// The released body of a waiting long poll does not count against the key either.
+func TestKeyBytesOfLongPolls(t *testing.T) {
+	t.Parallel()
+	v, err := sigv4.New(sigv4.Options{Keys: []sigv4.Key{{AccessKeyID: "a", Secret: "s"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := newTestServer(nil)
+	s.SetAuth(v, map[string]auth.KeyLimits{"a": {RequestBytes: 100}})
+	c := &request.Call{Body: make([]byte, 60)}
+	c.Use = s.guard.Callers().UseOf("a")
+	now := time.Unix(1000, 0)
+	if err := c.Use.Admit(60, now); err != nil {
+		t.Fatal(err)
+	}
+
+	s.freeBody(c, &api.ReceiveMessageRequest{})
+	if err := c.Use.Admit(100, now); err != nil {
+		t.Errorf("bytes are still counted: %v", err)
+	}
+	if c.Use.Admit(1, now) == nil {
+		t.Error("more bytes were freed than were counted")
 	}
 }

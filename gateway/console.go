@@ -12,14 +12,18 @@ import (
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/auth"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/apierr"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/console"
 	"sqsgate/gateway/internal/operator"
 	"sqsgate/gateway/internal/overview"
+	"sqsgate/gateway/internal/request"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/wire"
 	"sqsgate/internal/audit"
+	"sqsgate/internal/human"
 )
 
 // Console is the web console, which the admin port serves.
@@ -55,48 +59,62 @@ type consoleView struct {
 // Console returns the server's interface for the web console.
 func (s *Server) Console() console.Gateway { return consoleView{s.overview, s.broker, s} }
 
-func (v consoleView) TopicARN(name string) string { return v.server.sns.topicARN(name) }
+func (v consoleView) TopicARN(name string) string { return v.server.sns.TopicARN(name) }
 
 func (v consoleView) DescribeWithoutConsumers(ctx context.Context, name string) (*admin.Queue, error) {
 	return overview.DescribeWithoutConsumers(ctx, v.Overview, name)
 }
 
 func (v consoleView) Call(r *http.Request, record audit.Event, params map[string]any) error {
-	return v.runSQS(&call{request: r}, record, params)
+	return v.runSQS(v.newCall(r, record.Action, wire.JSON), record, params)
 }
 
 func (v consoleView) Send(r *http.Request, record audit.Event, params map[string]any) (outcome operator.SendOutcome, err error) {
-	err = v.runSQS(&call{request: r, sendOutcome: &outcome}, record, params)
+	c := v.newCall(r, record.Action, wire.JSON)
+	c.SendOutcome = &outcome
+	err = v.runSQS(c, record, params)
 	return outcome, err
 }
 
 func (v consoleView) Create(r *http.Request, record audit.Event, params map[string]any, needsTopic bool) (newTopic bool, err error) {
-	c := &call{request: r, needsTopic: needsTopic}
+	c := v.newCall(r, record.Action, wire.JSON)
+	c.NeedsTopic = needsTopic
 	err = v.runSQS(c, record, params)
-	return c.newTopic, err
+	return c.NewTopic, err
 }
 
 func (v consoleView) CallSNS(r *http.Request, record audit.Event, params url.Values) error {
-	return v.runSNS(&call{request: r}, record, params)
+	return v.runSNS(v.newCall(r, record.Action, wire.XML), record, params)
 }
 
 func (v consoleView) Publish(r *http.Request, record audit.Event, params url.Values) (outcome operator.SendOutcome, err error) {
-	err = v.runSNS(&call{request: r, sendOutcome: &outcome}, record, params)
+	c := v.newCall(r, record.Action, wire.XML)
+	c.SendOutcome = &outcome
+	err = v.runSNS(c, record, params)
 	return outcome, err
 }
 
 func (v consoleView) SetSubscription(r *http.Request, record audit.Event, arn string, attributes map[string]string) error {
-	e := &event{start: v.server.opts.Now(), requestID: newRequestID(), format: wire.XML, action: record.Action, sns: true}
-	e.change = &sns.SetAttributeRequest{ARN: arn, Name: joinedKeys(attributes)}
-	c := &call{request: r, event: e, position: v.server.opts.Catalog.Position()}
-	if err := v.server.sns.updateSubscription(r.Context(), c, arn, attributes); err != nil {
-		return v.finish(record, e, snsFault(err, e.action), err)
+	c := v.newCall(r, record.Action, wire.XML)
+	c.Change = &sns.SetAttributeRequest{ARN: arn, Name: human.Keys(attributes)}
+	if err := v.server.sns.UpdateSubscription(r.Context(), c, arn, attributes); err != nil {
+		return v.finish(record, c, apierr.SNSFault(err, c.Action), err)
 	}
-	return v.finish(record, e, wire.Fault{}, nil)
+	return v.finish(record, c, wire.Fault{}, nil)
+}
+
+// newCall begins an operator's call. Its format is JSON for an SQS action, and XML for an SNS action.
+func (v consoleView) newCall(r *http.Request, action string, format wire.Format) *request.Call {
+	opts := &v.server.opts
+	return &request.Call{
+		Request:  auth.Request{HTTP: r, Start: opts.Now(), Action: action, SNS: format == wire.XML},
+		Event:    request.Event{RequestID: newRequestID(), Format: format},
+		Position: opts.Catalog.Position(),
+	}
 }
 
 // runSQS runs an action from the route table, as serve does for a JSON request without an access key.
-func (v consoleView) runSQS(c *call, record audit.Event, params map[string]any) error {
+func (v consoleView) runSQS(c *request.Call, record audit.Event, params map[string]any) error {
 	s := v.server
 	body, err := json.Marshal(params)
 	if err != nil {
@@ -106,21 +124,18 @@ func (v consoleView) runSQS(c *call, record audit.Event, params map[string]any) 
 	if err != nil {
 		return err
 	}
-	e := &event{start: s.opts.Now(), requestID: newRequestID(), format: wire.JSON, action: in.Action}
-	c.event = e
-	c.input = in
-	c.position = s.opts.Catalog.Position()
+	c.Input = in
 	out := new(wire.Encoder)
-	out.Reset(wire.JSON, in.Action, e.requestID)
-	err = s.routes[in.Action].run(c.request.Context(), c, in, out)
+	out.Reset(wire.JSON, in.Action, c.Event.RequestID)
+	err = s.routes[in.Action].run(c.HTTP.Context(), c, in, out)
 	if err == nil {
-		s.countTraffic(&c.traffic)
-		return v.finish(record, e, wire.Fault{}, nil)
+		c.Traffic.Count(s.broker.Traffic)
+		return v.finish(record, c, wire.Fault{}, nil)
 	}
 
-	noTopic := c.needsTopic && errors.Is(err, catalog.ErrNotFound)
+	noTopic := c.NeedsTopic && errors.Is(err, catalog.ErrNotFound)
 	err = s.recheckQueue(c, err)
-	err = v.finish(record, e, fault(toAPIError(err), wire.JSON), err)
+	err = v.finish(record, c, apierr.SQSFault(apierr.SQS(err), wire.JSON), err)
 	if noTopic {
 		return catalog.ErrNotFound
 	}
@@ -128,29 +143,26 @@ func (v consoleView) runSQS(c *call, record audit.Event, params map[string]any) 
 }
 
 // runSNS runs an SNS action for the console, and writes it to the audit log.
-func (v consoleView) runSNS(c *call, record audit.Event, params url.Values) error {
+func (v consoleView) runSNS(c *request.Call, record audit.Event, params url.Values) error {
 	s := v.server
 	in, err := wire.NewQuery("", []byte(params.Encode()))
 	if err != nil {
 		return err
 	}
-	e := &event{start: s.opts.Now(), requestID: newRequestID(), format: wire.XML, action: record.Action, sns: true}
-	c.event = e
-	c.input = in
-	c.position = s.opts.Catalog.Position()
+	c.Input = in
 	if _, err = s.snsRoutes[strings.TrimPrefix(record.Action, sns.ActionPrefix)].run(c); err != nil {
-		s.sns.noteRejected(c, err)
-		return v.finish(record, e, snsFault(err, e.action), err)
+		s.noteRejectedSNS(c, err)
+		return v.finish(record, c, apierr.SNSFault(err, c.Action), err)
 	}
-	return v.finish(record, e, wire.Fault{}, nil)
+	return v.finish(record, c, wire.Fault{}, nil)
 }
 
 // finish writes the audit record of an action, and returns its error as the console shows it. f is the error response
 // that an API client would get for err.
-func (v consoleView) finish(record audit.Event, e *event, f wire.Fault, err error) error {
-	record.RequestID = e.requestID
-	record.Resource = cmp.Or(e.topic, e.queue, e.target, record.Resource)
-	record.Detail = e.auditDetail()
+func (v consoleView) finish(record audit.Event, c *request.Call, f wire.Fault, err error) error {
+	record.RequestID = c.Event.RequestID
+	record.Resource = cmp.Or(c.Event.Topic, c.Event.Queue, c.Event.Target, record.Resource)
+	record.Detail = auditDetail(c)
 	if err != nil {
 		record.Outcome = audit.Failure
 		record.Reason = f.Code

@@ -6,14 +6,14 @@
 // The package is part of sqsgate's server, and its API can change in any release.
 //
 // A request passes through the middleware (middleware.go: request ID, logging, metrics, panic recovery), admission
-// (serve.go), the route table (routes.go) and its action (action_<name>.go or sns_*.go). Actions work on the types of
-// package api, and package wire decodes and encodes both protocols. apierr.go and sns_errors.go map the broker's error
-// classes to SQS and SNS error codes and messages.
+// (serve.go), a route table (routes.go, sns_routes.go) and its action: action_<name>.go for SQS, and package
+// sns/handler for SNS. Package request holds its state, and package auth decides what its caller may do. Actions work
+// on the types of package api, package wire decodes and encodes both protocols, and package apierr words the errors.
 //
 // The actions and the console call package broker, which runs an operation on the queue owner, the gateway that
 // currently serves the queue. Package overview, which serves the admin API (admin.go), calls the broker too. Message
 // move tasks are catalog records that package movetask runs. A declaration is a configuration file's entry for a queue
-// or SNS topic, which the gateway applies at startup (declare.go). Package pending keeps requests from overtaking it.
+// or SNS topic, which package declare applies at startup. Package pending keeps requests from overtaking it.
 //
 // All work runs on the goroutine of its request. A call that starts goroutines waits for them.
 //

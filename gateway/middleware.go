@@ -10,54 +10,17 @@ import (
 	"runtime/debug"
 	"sync/atomic"
 
-	"sqsgate/consumer"
-	"sqsgate/gateway/internal/operator"
-	"sqsgate/gateway/internal/pending"
+	"sqsgate/gateway/internal/request"
 	"sqsgate/gateway/peer"
-	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/wire"
 	"sqsgate/internal/tracing"
 )
-
-// call holds the per-request state that an action needs.
-type call struct {
-	request *http.Request
-	event   *event
-	caller  *sigv4.Identity // nil without authentication
-	input   *wire.Input
-	use     *keyUse // usage of the caller's access key; nil if it has no limits
-	body    []byte  // counted against the memory budget; nil once freed
-	// undelivered, if set, is called if the response could not be written in full, and makes its messages visible
-	// again. Its argument is the part that was written.
-	undelivered func(written []byte)
-	// received holds the messages of a receive. They count against the consumer's memory budget until
-	// the response is encoded.
-	received []consumer.Received
-	traffic  requestTraffic
-	// listScope is the value of the response header definition.ListHeader, or "" for none.
-	listScope string
-	// position is the catalog's position when the action began.
-	position int64
-	// unseen names the queue for which the action itself catches up with the catalog; see Server.mayUseSoFar.
-	unseen   string
-	need     pending.Need // what the action needs of a declared queue or SNS topic
-	inFlight bool         // counted in Server.inFlight
-	public   bool         // the request arrived on the SQS port
-
-	newTopic bool // the queue that the call creates had no topic
-
-	// Only the console sets these two fields. needsTopic keeps CreateQueue from creating a topic, and sendOutcome
-	// receives the outcome of a send, for the console to show.
-	needsTopic  bool
-	sendOutcome *operator.SendOutcome
-}
 
 // exchange wraps the ResponseWriter and carries the per-request state through the middleware,
 // which avoids copying the request to attach a context value.
 type exchange struct {
 	http.ResponseWriter
-	event event
-	call  call
+	call  request.Call
 	wrote bool
 	// draining points to Server.draining.
 	draining *atomic.Bool
@@ -90,7 +53,7 @@ func (x *exchange) WriteHeader(status int) {
 		x.Header()["Connection"] = []string{"close"}
 	}
 	x.wrote = true
-	x.event.status = status
+	x.call.Event.Status = status
 	x.ResponseWriter.WriteHeader(status)
 }
 
@@ -106,14 +69,14 @@ func exchangeOf(w http.ResponseWriter) *exchange {
 func (s *Server) observe(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		x := &exchange{ResponseWriter: w, draining: &s.draining}
-		x.event.start = s.opts.Now()
+		x.call.Start = s.opts.Now()
 		if s.opts.Tracer != nil {
-			x.event.trace = tracing.Begin(r.Header)
-			x.event.trace.ErrorCode = waitErrorType
+			x.call.Event.Trace = tracing.Begin(r.Header)
+			x.call.Event.Trace.ErrorCode = waitErrorType
 		}
-		x.event.requestID = newRequestID()
-		x.event.format = wire.FormatOf(r.Header)
-		x.set("X-Amzn-Requestid", headerRequestID, x.event.requestID)
+		x.call.Event.RequestID = newRequestID()
+		x.call.Event.Format = wire.FormatOf(r.Header)
+		x.set("X-Amzn-Requestid", headerRequestID, x.call.Event.RequestID)
 		if len(r.TransferEncoding) > 0 && !peer.Of(r.Context()).Proxy() {
 			// A chunked request may also have had a Content-Length, which net/http hides. Two parties could then
 			// disagree on where the request ends, so the connection is not reused (RFC 9112, 6.3). Trusted proxies
@@ -123,7 +86,7 @@ func (s *Server) observe(next http.Handler) http.Handler {
 		s.metrics.inFlight.Inc()
 		defer func() {
 			s.metrics.inFlight.Dec()
-			s.finish(r, &x.event)
+			s.finish(r, &x.call)
 		}()
 		next.ServeHTTP(x, r)
 	})
@@ -163,7 +126,7 @@ func (s *Server) recoverPanics(next http.Handler) http.Handler {
 			x := exchangeOf(w)
 			s.metrics.panics.Inc()
 			s.opts.Logger.LogAttrs(r.Context(), slog.LevelError, "panic in a request",
-				slog.String("request_id", x.event.requestID), slog.String("action", x.event.action),
+				slog.String("request_id", x.call.Event.RequestID), slog.String("action", x.call.Action),
 				slog.Any("panic", p), slog.String("stack", string(debug.Stack())))
 			if x.wrote {
 				panic(http.ErrAbortHandler)

@@ -8,14 +8,16 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/auth"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/request"
 )
 
 // checkRedrive checks that the target of a queue's RedrivePolicy exists, has the queue's type and allows it as a
 // source, and that the caller may write to it. value is the policy as the client sent it, which errors quote; "" means
 // no policy. c is nil for a queue from the configuration.
-func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo bool, value string) error {
+func (s *Server) checkRedrive(ctx context.Context, c *request.Call, source string, fifo bool, value string) error {
 	if value == "" {
 		return nil
 	}
@@ -26,15 +28,15 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	}
 	name := s.broker.NameOfARN(policy.TargetARN)
 	if name == "" {
-		return invalidTarget(value)
+		return api.RedriveTargetMalformed(value)
 	}
-	if reason := s.opts.foreignARN(c, policy.TargetARN); reason != "" {
+	if reason := s.guard.Policies.ForeignARN(c.Auth(), policy.TargetARN); reason != "" {
 		return api.InvalidValue(api.AttrRedrivePolicy, value, "Dead letter target does not exist. "+reason)
 	}
 
 	// Authorization precedes the lookup, which reveals whether the target exists and can create it.
-	err = s.guard.checkLastingWrite(c, lastingWrite{from: &catalog.Queue{Name: source}, to: name, sourceInPolicies: true})
-	if errors.Is(err, errOwnTopic) || errors.Is(err, errRepublished) {
+	err = s.guard.CheckLastingWrite(c.Auth(), auth.LastingWrite{From: &catalog.Queue{Name: source}, To: name, SourceInPolicies: true})
+	if errors.Is(err, auth.ErrOwnTopic) || errors.Is(err, auth.ErrRepublished) {
 		return s.loopError(c, source, name, value, err)
 	}
 	if err != nil {
@@ -56,7 +58,7 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	case target.FIFO != fifo:
 		return api.RedriveTargetType(value)
 	case !api.RedriveAdmitsAny(target.Attributes[api.AttrRedriveAllowPolicy], func(arn string) bool {
-		return s.broker.NameOfARN(arn) == s.guard.canonical(source) && s.opts.foreignARN(c, arn) == ""
+		return s.broker.NameOfARN(arn) == s.guard.Canonical(source) && s.guard.Policies.ForeignARN(c.Auth(), arn) == ""
 	}):
 		return api.RedriveRefused(policy)
 	}
@@ -67,14 +69,14 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 
 // loopError rejects a RedrivePolicy whose dead letters would return to the source queue. It tolerates one that is
 // already stored or comes from the configuration, so that servers and clients still start. Such a policy has no effect.
-func (s *Server) loopError(c *call, source, target, value string, cause error) error {
+func (s *Server) loopError(c *request.Call, source, target, value string, cause error) error {
 	stored, _ := s.opts.Catalog.Look(source)
 	switch {
 	case c == nil, s.broker.RedrivesTo(target)(stored):
 		return nil
-	case errors.Is(cause, errRepublished):
+	case errors.Is(cause, auth.ErrRepublished):
 		return api.InvalidValue(api.AttrRedrivePolicy, value, "An SNS topic delivers the messages of the dead-letter target to the queue, so the queue would get each dead letter again.")
-	case s.guard.canonical(source) == s.guard.canonical(target):
+	case s.guard.Canonical(source) == s.guard.Canonical(target):
 		return api.RedriveToItself(value)
 	}
 	return api.InvalidValue(api.AttrRedrivePolicy, value, "The dead-letter target shares the queue's YDB topic, so the queue would get each dead letter again.")
@@ -90,20 +92,4 @@ func (s *Server) warnOfCodecs(ctx context.Context, source, target string) {
 	}
 	s.opts.Logger.LogAttrs(ctx, slog.LevelWarn, "dead-letter queue's topic does not accept all codecs; messages in other codecs will not be moved",
 		slog.String("queue", source), slog.String("dead_letter_queue", target), slog.Any("codecs", codecs))
-}
-
-// checkTargetSyntax rejects a RedrivePolicy whose target is not the ARN of a queue.
-func checkTargetSyntax(value string) error {
-	policy, err := api.ParseRedrive(value)
-	if err != nil || value == "" {
-		return err
-	}
-	if _, ok := broker.ParseARN(policy.TargetARN); !ok {
-		return invalidTarget(value)
-	}
-	return nil
-}
-
-func invalidTarget(value string) error {
-	return api.InvalidValue(api.AttrRedrivePolicy, value, "Invalid value for deadLetterTargetArn.")
 }

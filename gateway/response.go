@@ -68,8 +68,8 @@ const buffered = 8 << 10
 // respond writes a successful response that takes size bytes of memory, or returns errOverload. It flushes the response
 // of a receive. If the write or the flush fails, it makes the messages visible again.
 func (s *Server) respond(x *exchange, body []byte, size int) error {
-	undelivered := x.call.undelivered
-	done, ok := s.responses.hold(x.call.request, size)
+	undelivered := x.call.Undelivered
+	done, ok := s.responses.hold(x.call.HTTP, size)
 	if !ok {
 		if undelivered != nil {
 			undelivered(nil)
@@ -77,19 +77,19 @@ func (s *Server) respond(x *exchange, body []byte, size int) error {
 		return errOverload
 	}
 	defer done()
-	if x.call.listScope != "" {
-		x.Header().Set(definition.ListHeader, x.call.listScope)
+	if x.call.ListScope != "" {
+		x.Header().Set(definition.ListHeader, x.call.ListScope)
 	}
 	s.write(x, http.StatusOK, body)
 	if undelivered == nil {
 		return nil
 	}
-	if x.event.unsent != nil {
-		undelivered(body[:x.event.written])
+	if x.call.Event.Unsent != nil {
+		undelivered(body[:x.call.Event.Written])
 		return nil
 	}
-	x.event.unsent = http.NewResponseController(x).Flush()
-	if x.event.unsent != nil {
+	x.call.Event.Unsent = http.NewResponseController(x).Flush()
+	if x.call.Event.Unsent != nil {
 		undelivered(body[:max(0, len(body)-buffered)])
 	}
 	return nil

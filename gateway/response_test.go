@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/request"
 	"sqsgate/gateway/wire"
 	"sqsgate/internal/testsize"
 )
@@ -49,8 +50,8 @@ func serveLarge(t *testing.T, size int, limit int64, test func(t *testing.T, s *
 	synctest.Test(t, func(t *testing.T) {
 		s := newTestServer(func(o *Options) { o.MaxAnswerBytes = limit })
 		var returned atomic.Int32
-		s.routes["ListQueues"] = route{run: func(_ context.Context, c *call, _ *wire.Input, out *wire.Encoder) error {
-			c.undelivered = func([]byte) { returned.Add(1) }
+		s.routes["ListQueues"] = route{run: func(_ context.Context, c *request.Call, _ *wire.Input, out *wire.Encoder) error {
+			c.Undelivered = func([]byte) { returned.Add(1) }
 			out.QueueURL(&api.QueueURLResult{QueueURL: strings.Repeat("x", size)})
 			return nil
 		}}

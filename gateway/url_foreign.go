@@ -3,13 +3,11 @@ package gateway
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
 
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/internal/request"
 )
 
 // foreignName returns the queue name in the path of another server's queue URL, or "" if the path
@@ -40,13 +38,13 @@ func isYandexID(s string) bool {
 
 // queueName returns the queue that a request is for. A URL in the format of another SQS server, such as ElasticMQ,
 // resolves to its last path segment, unless a queue has the whole path as its name.
-func (s *Server) queueName(ctx context.Context, c *call, queueURL string) (string, error) {
-	path, err := s.nameOf(c.request, queueURL)
+func (s *Server) queueName(ctx context.Context, c *request.Call, queueURL string) (string, error) {
+	path, err := s.nameOf(c.HTTP, queueURL)
 	if err != nil {
 		return "", err
 	}
 	name := foreignName(path)
-	if name == "" || !s.isForeignURL(c.request, queueURL) {
+	if name == "" || !s.isForeignURL(c.HTTP, queueURL) {
 		return path, nil
 	}
 	queues := s.opts.Catalog
@@ -58,7 +56,7 @@ func (s *Server) queueName(ctx context.Context, c *call, queueURL string) (strin
 	}
 	// If the URL's last segment names a known queue, use it. Asking YDB for a topic at the whole path would cost a call
 	// per request, and the catalog's periodic scan finds such a topic anyway.
-	if _, known := queues.Look(name); known || !c.may(path) {
+	if _, known := queues.Look(name); known || !c.May(path) {
 		return name, nil
 	}
 	if _, err = s.broker.Lookup(ctx, path); errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrInvalidName) {
@@ -73,33 +71,4 @@ func (s *Server) isForeignURL(r *http.Request, queueURL string) bool {
 	path, err := pathOf(r, queueURL)
 	_, own := s.nameOfPath(path)
 	return err == nil && !own && strings.HasPrefix(path, "/")
-}
-
-// elasticMQRegion is the region in the ARNs of ElasticMQ, unless it is configured with another.
-const elasticMQRegion = "elasticmq"
-
-// foreignARN explains why the region or account of a well-formed ARN is rejected. It returns "" if both are accepted.
-// The call is nil for a queue from the configuration.
-func (o *Options) foreignARN(c *call, text string) string {
-	a, ok := broker.ParseARN(text)
-	if !ok || (a.Yandex && !o.StrictARNs) {
-		return ""
-	}
-	return o.foreignScope(c, a.Region, a.Account)
-}
-
-// foreignScope explains why the region or the account of a queue's or a topic's ARN is rejected. It returns "" if
-// both are accepted.
-func (o *Options) foreignScope(c *call, region, account string) string {
-	switch {
-	case account != o.Account:
-		return fmt.Sprintf("The ARN has the account %.64s, but this server's account is %s.", account, o.Account)
-	case region == o.Region:
-		return ""
-	case o.StrictARNs:
-		return fmt.Sprintf("The ARN has the region %.64s, but this server accepts only %s.", region, o.Region)
-	case region == elasticMQRegion, c == nil, region == sigv4.Region(c.request):
-		return ""
-	}
-	return fmt.Sprintf("The ARN has the region %.64s, which is neither this server's region, %s, nor the region that the request is signed for.", region, o.Region)
 }

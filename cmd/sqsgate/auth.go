@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/config"
 	"sqsgate/gateway"
+	"sqsgate/gateway/auth"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
@@ -37,7 +38,7 @@ type keySet struct {
 	inline, all config.Keys
 	file        []byte
 	verifier    *sigv4.Verifier // nil without authentication
-	limits      map[string]gateway.KeyLimits
+	limits      map[string]auth.KeyLimits
 }
 
 // loadKeys reads the keys that cfg names.
@@ -82,7 +83,7 @@ func (k *accessKeys) read() ([]byte, error) {
 }
 
 func (k *accessKeys) build(inline config.Keys, file []byte) (*keySet, error) {
-	set := &keySet{inline: inline, file: file, limits: make(map[string]gateway.KeyLimits)}
+	set := &keySet{inline: inline, file: file, limits: make(map[string]auth.KeyLimits)}
 	if !k.enabled {
 		return set, nil
 	}
@@ -105,7 +106,7 @@ func (k *accessKeys) build(inline config.Keys, file []byte) (*keySet, error) {
 			Actions:     key.Actions,
 		})
 		if l := key.Limits; l != (config.KeyLimits{}) {
-			set.limits[key.AccessKeyID] = gateway.KeyLimits{RequestsPerSecond: l.RequestsPerSecond, RequestBytes: int64(l.RequestBytes), Queues: l.Queues}
+			set.limits[key.AccessKeyID] = auth.KeyLimits{RequestsPerSecond: l.RequestsPerSecond, RequestBytes: int64(l.RequestBytes), Queues: l.Queues}
 		}
 	}
 	var err error

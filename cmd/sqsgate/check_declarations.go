@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"sqsgate/config"
-	"sqsgate/gateway"
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/sns"
 )
 
@@ -42,10 +42,10 @@ func checkDeclarations(ctx context.Context, cfg config.Config, startsEmpty bool,
 	trial.Limits.PartitionsPerQueue = 0
 	trial.Limits.NameDepth = 0
 
-	var standIns []gateway.Declaration
+	var standIns []declare.Queue
 	for _, name := range undeclaredQueues(cfg) {
 		warn(fmt.Sprintf("the queue %q is used by a declaration, but is not declared: serve starts only if it exists", name))
-		standIns = append(standIns, gateway.Declaration{Name: name})
+		standIns = append(standIns, declare.Queue{Name: name})
 	}
 
 	return tryDeclarations(ctx, trial, standIns, func(err error) error {
@@ -67,7 +67,7 @@ func checkTargetTypes(queues config.Queues) error {
 		policy, _ := api.ParseRedrive(value) // checkSettings has validated it.
 		target := lastField(policy.TargetARN)
 		if declared[target] && api.IsFIFOName(target) != api.IsFIFOName(q.Name) {
-			return declarationError(&gateway.DeclarationError{Queue: q.Name, Err: api.RedriveTargetType(value)})
+			return declarationError(&declare.QueueError{Queue: q.Name, Err: api.RedriveTargetType(value)})
 		}
 	}
 	return nil
@@ -108,7 +108,7 @@ func trialConfig(cfg config.Config) config.Config {
 
 // tryDeclarations creates the stand-ins, and then the declarations of cfg. It opens no port.
 // If the declarations fail, it returns what rejected makes of the error.
-func tryDeclarations(ctx context.Context, cfg config.Config, standIns []gateway.Declaration, rejected func(error) error) (err error) {
+func tryDeclarations(ctx context.Context, cfg config.Config, standIns []declare.Queue, rejected func(error) error) (err error) {
 	p := &gatewayProcess{cfg: cfg, trial: true, log: slog.New(slog.DiscardHandler), reg: prometheus.NewRegistry(), failed: make(chan error, 1)}
 	defer func() { err = errors.Join(err, p.stop()) }()
 
@@ -127,7 +127,7 @@ func tryDeclarations(ctx context.Context, cfg config.Config, standIns []gateway.
 	}
 
 	for _, standIn := range standIns {
-		_ = p.server.Declare(ctx, []gateway.Declaration{standIn}) // The declaration that needs it reports a failure.
+		_ = p.server.Declarer().Declare(ctx, []declare.Queue{standIn}) // The declaration that needs it reports a failure.
 	}
 	if err := p.declareOnce(ctx); err != nil {
 		return rejected(cmp.Or(declarationError(err), err))

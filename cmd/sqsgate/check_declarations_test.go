@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/gateway"
+	"sqsgate/gateway/declare"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
@@ -30,8 +30,8 @@ topics:
 func TestCheckWarnsOfAConflictAndChangesNothing(t *testing.T) {
 	cluster, _ := startCluster(t, topicd.Options{})
 	p := startProcess(t, "--ydb", cluster)
-	stored := gateway.Declaration{Name: "jobs", Attributes: map[string]string{"YdbMinActivePartitions": "4"}}
-	testcheck.Must(t, p.server.Declare(t.Context(), []gateway.Declaration{stored}))
+	stored := declare.Queue{Name: "jobs", Attributes: map[string]string{"YdbMinActivePartitions": "4"}}
+	testcheck.Must(t, p.server.Declarer().Declare(t.Context(), []declare.Queue{stored}))
 
 	path := filepath.Join(t.TempDir(), "sqsgate.yaml")
 	testcheck.Must(t, os.WriteFile(path, []byte("queues: [{name: jobs, attributes: {YdbMaxActivePartitions: 2, DelaySeconds: 1}}]"), 0o600))

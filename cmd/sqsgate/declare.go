@@ -10,8 +10,9 @@ import (
 	"time"
 
 	"sqsgate/config"
-	"sqsgate/gateway"
+	"sqsgate/gateway/auth"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/retry"
 )
@@ -25,14 +26,14 @@ const embeddedDeclareWait = time.Minute
 
 // declarations validates and converts the declared queues. It also checks the policies of the declared
 // topics. The error is a *config.Error.
-func declarations(cfg config.Config) ([]gateway.Declaration, error) {
-	all := make([]gateway.Declaration, len(cfg.Queues))
+func declarations(cfg config.Config) ([]declare.Queue, error) {
+	all := make([]declare.Queue, len(cfg.Queues))
 	for i, q := range cfg.Queues {
-		all[i] = gateway.Declaration{Name: q.Name, Attributes: q.Attributes, Tags: q.Tags}
+		all[i] = declare.Queue{Name: q.Name, Attributes: q.Attributes, Tags: q.Tags}
 	}
-	err := gateway.CheckDeclarations(all)
+	err := declare.Check(all)
 	if err == nil {
-		err = gateway.CheckDeclaredPolicies(reviewOptions(cfg), all, cfg.SNSTopics)
+		err = declare.CheckPolicies(reviewOptions(cfg), all, cfg.SNSTopics)
 	}
 	if err != nil {
 		return nil, declarationError(err)
@@ -43,7 +44,7 @@ func declarations(cfg config.Config) ([]gateway.Declaration, error) {
 // declarationWarnings returns the warnings about the declared policies. The declarations must be valid.
 func declarationWarnings(cfg config.Config) []string {
 	queues, _ := declarations(cfg)
-	return gateway.DeclarationWarnings(reviewOptions(cfg), queues, cfg.SNSTopics)
+	return declare.Warnings(reviewOptions(cfg), queues, cfg.SNSTopics)
 }
 
 // reviewDeclarations warns of denied subscriptions, and of conflicts with the stored catalog unless that is nil.
@@ -52,7 +53,7 @@ func reviewDeclarations(ctx context.Context, cfg config.Config, stored *catalog.
 	queues, _ := declarations(cfg)
 	options := reviewOptions(cfg)
 	options.Catalog = stored
-	for _, text := range gateway.ReviewDeclarations(ctx, options, queues, cfg.SNSTopics) {
+	for _, text := range declare.Review(ctx, options, queues, cfg.SNSTopics) {
 		warn(text)
 	}
 }
@@ -62,7 +63,7 @@ func checkAccount(cfg config.Config, stored *catalog.Catalog) error {
 	queues, _ := declarations(cfg)
 	options := reviewOptions(cfg)
 	options.Catalog = stored
-	if err := gateway.CheckAccount(options, queues, cfg.SNSTopics); err != nil {
+	if err := declare.CheckAccount(options, queues, cfg.SNSTopics); err != nil {
 		const remedy = "restore --account, or change it by starting once with --auth-policies audit, and correct the policies before you enforce them again"
 		return &catalog.SettingsError{Setting: "account", Value: cfg.Account, Err: fmt.Errorf("%w; %s", err, remedy)}
 	}
@@ -87,8 +88,8 @@ func (p *gatewayProcess) admit(ctx context.Context) error {
 }
 
 // reviewOptions returns the options on which the checks of declarations and policies depend.
-func reviewOptions(cfg config.Config) gateway.Options {
-	return gateway.Options{
+func reviewOptions(cfg config.Config) auth.Options {
+	return auth.Options{
 		Policies: cfg.Auth.Policies, ConditionKeys: cfg.Auth.ConditionKeys,
 		Region: cfg.Region, Account: cfg.Account, StrictARNs: cfg.StrictARNs, DefaultConsumer: cfg.Consumer,
 	}
@@ -97,7 +98,7 @@ func reviewOptions(cfg config.Config) gateway.Options {
 // declarationError converts an invalid declaration to a *config.Error. It returns nil for other
 // errors.
 func declarationError(err error) error {
-	if bad, ok := errors.AsType[*gateway.DeclarationError](err); ok {
+	if bad, ok := errors.AsType[*declare.QueueError](err); ok {
 		return &config.Error{Key: "queues", Value: bad.Queue, Err: withOnePeriod(bad.Err)}
 	}
 	if bad, ok := errors.AsType[*declared.Error](err); ok {
@@ -181,26 +182,26 @@ func (p *gatewayProcess) declareUntilDone(ctx context.Context, waited <-chan str
 	p.declaredAll.Store(true)
 	select {
 	case <-waited: // The warnings of the start did not cover all declarations.
-		p.server.LogWarnings(ctx)
+		p.server.Policies().LogWarnings(ctx)
 	default:
 		endWait()
 	}
 
 	if err != nil {
-		p.server.RetryDeniedPeriods(ctx)
+		p.server.Declarer().RetryDeniedPeriods(ctx)
 		p.retryingPeriods.Store(false)
 	}
 }
 
 // isApplied reports whether an attempt has applied all declarations, apart from denied periods.
-func isApplied(err error) bool { return err == nil || errors.Is(err, gateway.ErrPeriodDenied) }
+func isApplied(err error) bool { return err == nil || errors.Is(err, declare.ErrPeriodDenied) }
 
 // warnOfUnfinishedDeclarations tells the operator of a stopping process what the next start must still apply.
 func (p *gatewayProcess) warnOfUnfinishedDeclarations() {
 	if p.hasDeclarations() && !p.declaredAll.Load() {
 		p.log.Warn("stopping before all declared queues and topics are applied; start again with the same files")
 	}
-	if denied := p.server.DeniedPeriods(); len(denied) > 0 {
+	if denied := p.server.Declarer().DeniedPeriods(); len(denied) > 0 {
 		p.log.Warn("stopping while a declared MessageRetentionPeriod is denied; grant the right, and start again with the same files",
 			slog.String("denied", strings.Join(denied, ", ")))
 	}
@@ -211,5 +212,5 @@ func (p *gatewayProcess) hasDeclarations() bool {
 }
 
 func (p *gatewayProcess) declareOnce(ctx context.Context) error {
-	return p.server.DeclareAll(ctx, p.declared, p.cfg.SNSTopics)
+	return p.server.Declarer().DeclareAll(ctx, p.declared, p.cfg.SNSTopics)
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
-	"sqsgate/gateway"
+	"sqsgate/gateway/declare"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
@@ -56,7 +56,7 @@ func TestConfiguredQueuesAreCreatedAfterAFailure(t *testing.T) {
 	t.Parallel()
 	onCluster(t, func(t *testing.T, g *embeddedGateway, control *topicd.Control) {
 		p := g.process
-		p.declared = []gateway.Declaration{{Name: "orders"}}
+		p.declared = []declare.Queue{{Name: "orders"}}
 
 		// YDB's client does not retry this status, so each attempt fails at once.
 		allow := control.Intercept(func(call topicd.Passing) (f topicd.Fault) {

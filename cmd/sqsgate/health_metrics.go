@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"sqsgate/gateway"
+	"sqsgate/gateway/declare"
 )
 
 // exportReadiness registers a gauge for each check of /readyz, and one for the declarations, on which the health paths of the
@@ -15,7 +15,7 @@ func (p *gatewayProcess) exportReadiness() {
 	checks := p.checks()
 	checks["declarations"] = func(context.Context) error {
 		if p.retryingPeriods.Load() { // The gateway is ready, but a queue lacks its period until an operator acts.
-			return gateway.ErrPeriodDenied
+			return declare.ErrPeriodDenied
 		}
 		return p.declarationsExist()
 	}

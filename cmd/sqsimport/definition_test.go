@@ -18,6 +18,7 @@ import (
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway"
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/declare"
 	snsrules "sqsgate/gateway/sns"
 	"sqsgate/internal/definition"
 	"sqsgate/internal/testcheck"
@@ -43,13 +44,13 @@ func (s *server) save() (*migrate.Plan, string) {
 
 func (s *server) apply(plan *migrate.Plan) {
 	s.t.Helper()
-	var queues []gateway.Declaration
+	var queues []declare.Queue
 	for _, q := range plan.Queues {
-		queues = append(queues, gateway.Declaration{Name: q.Name, Attributes: q.Attributes, Tags: q.Tags})
+		queues = append(queues, declare.Queue{Name: q.Name, Attributes: q.Attributes, Tags: q.Tags})
 	}
 
-	testcheck.Must(s.t, s.front.Declare(s.t.Context(), queues))
-	testcheck.Must(s.t, s.front.DeclareAll(s.t.Context(), nil, plan.Topics))
+	testcheck.Must(s.t, s.front.Declarer().Declare(s.t.Context(), queues))
+	testcheck.Must(s.t, s.front.Declarer().DeclareAll(s.t.Context(), nil, plan.Topics))
 }
 
 func (s *server) set(name string, attributes values) {

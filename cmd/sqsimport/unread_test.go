@@ -129,7 +129,7 @@ func TestExportResolvesNamesWithTheDefaultConsumer(t *testing.T) {
 		{Queue: "orders", Attributes: values{"FilterPolicy": `{"kind":["a"]}`}},
 		{Queue: "orders" + suffix, Attributes: values{"FilterPolicy": `{"kind":["b"]}`}},
 	}
-	testcheck.Must(t, s.front.DeclareAll(t.Context(), nil, []declared.Topic{
+	testcheck.Must(t, s.front.Declarer().DeclareAll(t.Context(), nil, []declared.Topic{
 		{Name: "both", Subscriptions: both},
 		{Name: "long", Subscriptions: []declared.Subscription{{Queue: "orders" + suffix, Attributes: redrive("dead" + suffix)}}},
 	}))

@@ -5,7 +5,7 @@ import "fmt"
 // Kind classifies an error by its AWS name.
 type Kind uint8
 
-// The kinds of errors. Their codes and statuses are in gateway/apierr.go.
+// The kinds of errors. Their codes and statuses are in package apierr.
 const (
 	InternalFailure Kind = iota // the zero value, so that an unset Kind is a server error
 	ServiceUnavailable

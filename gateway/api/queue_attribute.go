@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -349,4 +350,28 @@ func Differs(asked, stored map[string]string) string {
 		}
 	}
 	return ""
+}
+
+// CheckNewQueue validates a CreateQueue request, except for the target of its RedrivePolicy, and
+// returns the attributes in canonical form.
+func CheckNewQueue(r *CreateQueueRequest, fifo bool) (map[string]string, error) {
+	if err := CheckNewName(r.QueueName, fifo); err != nil {
+		return nil, err
+	}
+	stored, err := CheckQueueAttributes(r.Attributes, nil, fifo)
+	if err != nil {
+		return nil, err
+	}
+	return stored, cmp.Or(CheckNewShards(stored, fifo), CheckTags(r.Tags, nil))
+}
+
+// Changed returns the wanted attributes or tags that are missing from the current map or have another value there.
+func Changed(want, have map[string]string) map[string]string {
+	out := map[string]string{}
+	for key, value := range want {
+		if now, ok := have[key]; !ok || now != value {
+			out[key] = value
+		}
+	}
+	return out
 }

@@ -28,6 +28,11 @@ var layers = []layer{
 	{"gateway/internal/broker", []string{"gateway/api", "gateway/catalog", "gateway/forward", "gateway/homes", "gateway/internal/operator", "gateway/internal/sns", "gateway/internal/traffic", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the queue operations that all APIs share"},
 	{"gateway/internal/pending", []string{"gateway/api", "gateway/catalog", "gateway/sns", "internal"}, "the declarations that requests must not overtake; it only reads the catalog"},
 	{"gateway/internal/overview", []string{"gateway/admin", "gateway/api", "gateway/catalog", "gateway/forward", "gateway/internal/broker", "gateway/internal/operator", "gateway/internal/sns", "gateway/internal/traffic", "gateway/movetask", "consumer", "partition", "codec", "internal"}, "the operator's view of the queues; it reaches them through the broker"},
+	{"gateway/auth", []string{"gateway/api", "gateway/catalog", "gateway/internal/broker", "gateway/internal/policy", "gateway/internal/sns", "gateway/peer", "gateway/sigv4", "gateway/sns", "internal"}, "access control; it only reads the catalog"},
+	{"gateway/declare", []string{"gateway/api", "gateway/auth", "gateway/catalog", "gateway/internal/apierr", "gateway/internal/broker", "gateway/internal/pending", "gateway/internal/sns/topics", "gateway/sns", "internal"}, "applies the queues and SNS topics of the configuration; it knows no request"},
+	{"gateway/sns/handler", []string{"gateway/api", "gateway/auth", "gateway/catalog", "gateway/internal/apierr", "gateway/internal/broker", "gateway/internal/pending", "gateway/internal/request", "gateway/internal/sns", "gateway/sns", "consumer", "codec", "internal"}, "the SNS actions; the server decodes their requests"},
+	{"gateway/internal/request", []string{"gateway/api", "gateway/auth", "gateway/internal/apierr", "gateway/internal/broker", "gateway/internal/operator", "gateway/internal/pending", "gateway/internal/traffic", "gateway/wire", "consumer", "partition", "codec", "internal"}, "the state of one request, which the SQS and SNS actions share"},
+	{"gateway/internal/apierr", []string{"gateway/api", "gateway/catalog", "gateway/internal/broker", "gateway/sigv4", "gateway/sns", "gateway/wire", "consumer", "internal/ydb"}, "the tables of the errors that clients see"},
 	{"gateway/depth", []string{"gateway/catalog", "gateway/internal/broker", "gateway/internal/traffic", "consumer"}, "the metrics of each queue; it reads them through the broker"},
 	{"gateway/catalog/internal/appender", []string{"codec", "internal/repeats", "internal/retry", "internal/ydb"}, "the write session of the catalog's log; it knows no record"},
 	{"gateway/catalog/internal/scheme", []string{"gateway/catalog/internal/keylock", "internal/retry", "internal/ydb"}, "the catalog's unary calls to YDB; it knows no queue"},
@@ -211,9 +216,10 @@ func TestLibrariesInOnePlace(t *testing.T) {
 		{"go.opentelemetry.io", []string{"internal/tracing"}},
 		{"github.com/gorilla/mux", []string{"gateway"}},
 		{"testing", []string{"topicd/topictest", "e2e", "internal/testcheck", "internal/testfault", "internal/testgateway", "internal/testport", "internal/testserver", "internal/testsize"}},
-		{module + "/" + gatewayHarness, nil}, // only for tests
-		{"log", nil},                         // use log/slog
-		{"C", nil},                           // builds without a C compiler
+		{module + "/gateway/sns/handler", []string{"gateway"}}, // not for the other layers that may import gateway/sns
+		{module + "/" + gatewayHarness, nil},                   // only for tests
+		{"log", nil},                                           // use log/slog
+		{"C", nil},                                             // builds without a C compiler
 	}
 	for _, s := range tree(t) {
 		if s.test {

@@ -3,6 +3,7 @@ package pending
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"math"
 	"slices"
 	"sync/atomic"
@@ -194,4 +195,10 @@ func (e *Entry) stored() (q catalog.Queue, exists bool) {
 func (t *Table) hasSubscription(name string) bool {
 	_, _, exists := t.catalog.SNS().Look(name)
 	return exists
+}
+
+// WarnOfDeletion logs that a client has deleted a declared queue, SNS topic or subscription. A queue that
+// returns on a topic that was kept delivers that topic's messages again.
+func WarnOfDeletion(log *slog.Logger, name string) {
+	entry.Logger(log, name).Warn("a declared queue, SNS topic or subscription was deleted, and returns when a gateway starts; remove it from every configuration file")
 }

@@ -207,3 +207,14 @@ func (t *Table) isStuck() bool {
 	}
 	return !t.stuckSince.IsZero() && until.Sub(t.stuckSince) >= stuckLimit
 }
+
+// StoredSubscription returns a subscription from the catalog in memory, given the two names that it can have. If both
+// exist, it returns the one with the first name.
+func StoredSubscription(c *catalog.Catalog, names [2]string) (stored catalog.Queue, exists bool) {
+	for _, name := range names {
+		if stored, _, exists = c.SNS().Look(name); exists {
+			break
+		}
+	}
+	return stored, exists
+}

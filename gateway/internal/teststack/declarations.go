@@ -1,20 +1,21 @@
 package teststack
 
 import (
-	"sqsgate/gateway"
+	"sqsgate/gateway/auth"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/testcheck"
 )
 
 // Declarations is what a configuration file declares.
 type Declarations struct {
-	Queues []gateway.Declaration
+	Queues []declare.Queue
 	Topics []declared.Topic
 }
 
 // DeclaredQueue returns the declaration of one queue.
 func DeclaredQueue(name string, attributes Attributes) Declarations {
-	return Declarations{Queues: []gateway.Declaration{{Name: name, Attributes: attributes}}}
+	return Declarations{Queues: []declare.Queue{{Name: name, Attributes: attributes}}}
 }
 
 // DeclaredSubscription returns the declarations of an SNS topic, the queue q, and its subscription with the given
@@ -27,7 +28,7 @@ func DeclaredSubscription(topic string, attributes Attributes) Declarations {
 
 // TryDeclare applies declarations, as the gateway does at startup.
 func (s *Stack) TryDeclare(d Declarations) error {
-	return s.Server.DeclareAll(s.T.Context(), d.Queues, d.Topics)
+	return s.Server.Declarer().DeclareAll(s.T.Context(), d.Queues, d.Topics)
 }
 
 // Declare is like [Stack.TryDeclare], but must succeed.
@@ -38,5 +39,5 @@ func (s *Stack) Declare(d Declarations) {
 
 // ReviewDeclarations returns the warnings about declarations under a policy mode, without applying them.
 func (s *Stack) ReviewDeclarations(d Declarations, policies string) []string {
-	return gateway.ReviewDeclarations(s.T.Context(), gateway.Options{Catalog: s.Catalog, Policies: policies}, d.Queues, d.Topics)
+	return declare.Review(s.T.Context(), auth.Options{Catalog: s.Catalog, Policies: policies}, d.Queues, d.Topics)
 }

@@ -1,6 +1,7 @@
 package entry
 
 import (
+	"log/slog"
 	"strings"
 
 	"github.com/google/uuid"
@@ -62,3 +63,25 @@ func IsConsumer(consumer string) bool { return strings.HasPrefix(consumer, consu
 
 // ID returns the UUID in the name of an entry's consumer.
 func ID(consumer string) string { return strings.TrimPrefix(consumer, consumerPrefix) }
+
+// Describe returns a phrase for messages, such as "queue orders", that names a queue, SNS topic or subscription.
+func Describe(name string) string {
+	switch topic, queue := Split(name); {
+	case queue != "":
+		return "the subscription of queue " + queue + " to SNS topic " + topic
+	case topic != "":
+		return "SNS topic " + topic
+	}
+	return "queue " + name
+}
+
+// Logger returns a logger that names a queue, SNS topic or subscription.
+func Logger(log *slog.Logger, name string) *slog.Logger {
+	switch topic, queue := Split(name); {
+	case queue != "":
+		return log.With(slog.String("sns_topic", topic), slog.String("queue", queue))
+	case topic != "":
+		return log.With(slog.String("sns_topic", topic))
+	}
+	return log.With(slog.String("queue", name))
+}

@@ -31,7 +31,7 @@ func TestMalformedOrIsRejectedUnlessStoredOrDeclared(t *testing.T) {
 
 		attributes := teststack.Attributes{"FilterPolicy": policy, "FilterPolicyScope": "MessageBody", "RawMessageDelivery": "true"}
 		subscriptions := []declared.Subscription{{Queue: "stored", Attributes: attributes}, {Queue: "declared", Attributes: attributes}}
-		testcheck.Must(t, s.Server.DeclareAll(t.Context(), nil, []declared.Topic{{Name: "t", Subscriptions: subscriptions}}))
+		testcheck.Must(t, s.Server.Declarer().DeclareAll(t.Context(), nil, []declared.Topic{{Name: "t", Subscriptions: subscriptions}}))
 		if n := strings.Count(log.String(), "has a malformed $or"); n != 2 {
 			t.Errorf("got %d warnings, want one for each declaration", n)
 		}

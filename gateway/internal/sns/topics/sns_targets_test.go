@@ -79,7 +79,7 @@ func TestTargetsOfATopicCannotShareAYdbTopic(t *testing.T) {
 		s.CreateQueue("m", nil)
 		s.CreateQueue("m@two", nil)
 		declare := func(topic string) error {
-			return s.Server.DeclareAll(t.Context(), nil, []declared.Topic{{Name: topic, Subscriptions: []declared.Subscription{{Queue: "m@two"}}}})
+			return s.Server.Declarer().DeclareAll(t.Context(), nil, []declared.Topic{{Name: topic, Subscriptions: []declared.Subscription{{Queue: "m@two"}}}})
 		}
 		if bad, ok := errors.AsType[*declared.Error](declare("t")); !ok || !strings.Contains(bad.Error(), "share a YDB topic") {
 			t.Errorf("declaring the subscription: %v", bad)

@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/auth"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns/declared"
@@ -89,7 +90,7 @@ func TestLastingWriteToItsOwnTopicIsRejected(t *testing.T) {
 func TestDeclaredRedrivePolicyOnItsOwnTopicHasNoEffect(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, teststack.WithPolicies(t, "off", teststack.WithoutKeys), func(t *testing.T, s *teststack.Stack) {
-		testcheck.Must(t, s.Server.Declare(t.Context(), []gateway.Declaration{
+		testcheck.Must(t, s.Server.Declarer().Declare(t.Context(), []declare.Queue{
 			{Name: "jobs", Attributes: teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("jobs@dead", 1)}}, {Name: "jobs@dead"},
 		}))
 		s.CreateQueue("jobs", object{"RedrivePolicy": teststack.RedrivePolicy("jobs@dead", 1)}) // A client repeats its CreateQueue.
@@ -154,10 +155,10 @@ func TestRedrivePolicyHasNoEffectOnceSNSLeadsBack(t *testing.T) {
 
 func TestDeclaredLoopThroughSNSIsReported(t *testing.T) {
 	t.Parallel()
-	queues := []gateway.Declaration{{Name: "jobs", Attributes: teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("source", 1)}}, {Name: "source"}}
+	queues := []declare.Queue{{Name: "jobs", Attributes: teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("source", 1)}}, {Name: "source"}}
 	topic := declared.Topic{Name: "events", Attributes: teststack.Attributes{"YdbTopic": "source"}, Subscriptions: []declared.Subscription{{Queue: "jobs"}}}
 
-	warnings := gateway.DeclarationWarnings(gateway.Options{}, queues, []declared.Topic{topic})
+	warnings := declare.Warnings(auth.Options{}, queues, []declared.Topic{topic})
 	if len(warnings) != 1 || !strings.Contains(warnings[0], "queue jobs has no effect, because an SNS topic") {
 		t.Errorf("the warnings are %q", warnings)
 	}

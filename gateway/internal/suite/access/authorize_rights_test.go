@@ -11,6 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/auth"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sigv4"
@@ -193,7 +194,7 @@ func TestTLSAndDeliveriesAreSecureTransports(t *testing.T) {
 
 func TestSubscriptionNeedsRoomForTheQueueThatItWouldCreate(t *testing.T) {
 	t.Parallel()
-	p := teststack.WithPolicies(t, "off", func(o *gateway.Options) { o.KeyLimits = map[string]gateway.KeyLimits{"SHOP": {Queues: 2}} })
+	p := teststack.WithPolicies(t, "off", func(o *gateway.Options) { o.KeyLimits = map[string]auth.KeyLimits{"SHOP": {Queues: 2}} })
 	p.Catalog = teststack.AutoCreateConsumers
 	teststack.Run(t, p, func(_ *testing.T, s *teststack.Stack) {
 		s.StoreQueue("shop")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/auth"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/audit"
@@ -213,7 +214,7 @@ func TestAuditNamesTheFirstDenial(t *testing.T) {
 
 func TestKeyLimitCountsSubscriptionsToOtherTopics(t *testing.T) {
 	t.Parallel()
-	p := teststack.WithPolicies(t, "enforce", func(o *gateway.Options) { o.KeyLimits = map[string]gateway.KeyLimits{"SHOP": {Queues: 2}} })
+	p := teststack.WithPolicies(t, "enforce", func(o *gateway.Options) { o.KeyLimits = map[string]auth.KeyLimits{"SHOP": {Queues: 2}} })
 	teststack.Run(t, p, func(_ *testing.T, s *teststack.Stack) {
 		s.WantSNS(snsAs(s, "ADMIN", "CreateTopic", teststack.CreateTopicParams("news", "Policy", teststack.Policy(teststack.Statement("Allow", shopUser, "sns:Subscribe")))...), "200")
 		s.WantSNS(snsAs(s, "ADMIN", "Subscribe", teststack.SubscribeParams("news", "bank")...), "200")
@@ -234,7 +235,7 @@ func TestKeyLimitCountsSubscriptionsToOtherTopics(t *testing.T) {
 func TestKeyLimitAdmitsConcurrentCreations(t *testing.T) {
 	t.Parallel()
 	const limit = 8
-	p := teststack.WithPolicies(t, "off", func(o *gateway.Options) { o.KeyLimits = map[string]gateway.KeyLimits{"SHOP": {Queues: limit}} })
+	p := teststack.WithPolicies(t, "off", func(o *gateway.Options) { o.KeyLimits = map[string]auth.KeyLimits{"SHOP": {Queues: limit}} })
 	teststack.Run(t, p, func(_ *testing.T, s *teststack.Stack) {
 		var requests sync.WaitGroup
 		for i := range 2 * limit { // each name is requested twice

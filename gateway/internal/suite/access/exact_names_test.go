@@ -7,6 +7,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/auth"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/testcheck"
@@ -21,7 +22,7 @@ func TestExactNameCoversOnlyItsQueueAndConsumers(t *testing.T) {
 	withKeys := options.Gateway
 	options.Gateway = func(o *gateway.Options) {
 		withKeys(o)
-		o.KeyLimits = map[string]gateway.KeyLimits{"SHOP": {Queues: 4}}
+		o.KeyLimits = map[string]auth.KeyLimits{"SHOP": {Queues: 4}}
 	}
 
 	teststack.Run(t, options, func(t *testing.T, s *teststack.Stack) {

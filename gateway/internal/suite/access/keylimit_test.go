@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/auth"
 	"sqsgate/gateway/internal/teststack"
 )
 
@@ -20,7 +21,7 @@ func TestKeyLimits(t *testing.T) {
 	now.Store(time.Now().UnixNano())
 	s := authStack(t, func(o *gateway.Options) {
 		o.Now = func() time.Time { return time.Unix(0, now.Load()) }
-		o.KeyLimits = map[string]gateway.KeyLimits{
+		o.KeyLimits = map[string]auth.KeyLimits{
 			"ORDERS": {Queues: 3}, "SENDER": {RequestsPerSecond: 2}, "MOVER": {RequestBytes: 8 << 20},
 		}
 	})
@@ -98,7 +99,7 @@ func TestKeyLimits(t *testing.T) {
 
 func TestKeyGetsItsBytesBackAfterEachRequest(t *testing.T) {
 	t.Parallel()
-	p := teststack.WithPolicies(t, "off", func(o *gateway.Options) { o.KeyLimits = map[string]gateway.KeyLimits{"SHOP": {RequestBytes: 100_000}} })
+	p := teststack.WithPolicies(t, "off", func(o *gateway.Options) { o.KeyLimits = map[string]auth.KeyLimits{"SHOP": {RequestBytes: 100_000}} })
 	teststack.Run(t, p, func(_ *testing.T, s *teststack.Stack) {
 		s.StoreQueue("shop")
 		s.WantAs("SHOP", "SendMessage", object{"QueueUrl": "shop", "MessageBody": strings.Repeat("x", 100_000)}, "403 RequestThrottled")

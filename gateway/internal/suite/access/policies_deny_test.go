@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/auth"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/testcheck"
@@ -34,7 +36,7 @@ func TestDenyDeniesAndAllowGrantsNothing(t *testing.T) {
 		publishAs(s, "SHOP", "shop-set", "200")
 		setTopicPolicy(s, "shop-set", policy, "200")
 		s.Declare(teststack.Declarations{
-			Queues: []gateway.Declaration{{Name: "shop-declared", Attributes: attributes}},
+			Queues: []declare.Queue{{Name: "shop-declared", Attributes: attributes}},
 			Topics: []declared.Topic{{Name: "shop-declared", Attributes: attributes}},
 		})
 
@@ -186,7 +188,7 @@ func TestUndecidableDenySparesDeliveriesOnlyInTheModeDeny(t *testing.T) {
 			s.WantDeliveries("news", "shop", c.delivered, 0, 0, 1-c.delivered)
 			s.WantAs("SHOP", "SendMessage", teststack.SendParams("shop"), "403 explicit deny")
 
-			s.Server.LogWarnings(t.Context())
+			s.Server.Policies().LogWarnings(t.Context())
 			if got := p.Log.Lines("level=WARN", "stops no SNS delivery"); int64(len(got)) != c.delivered {
 				t.Errorf("%+v: got the warnings %q, want %d", c, got, c.delivered)
 			}
@@ -244,13 +246,16 @@ func TestOnlyADenyOfTheRecordedAccountPreventsItsChange(t *testing.T) {
 		teststack.Statement("Allow", `{"AWS":`+otherUser+`}`, "*"):                                              false,
 	} {
 		for _, mode := range []string{"off", "audit", "deny", "enforce"} {
-			var options gateway.Options
-			teststack.Run(t, teststack.WithPolicies(t, mode, func(o *gateway.Options) { options = *o }), func(t *testing.T, s *teststack.Stack) {
+			var options auth.Options
+			keep := func(o *gateway.Options) {
+				options = auth.Options{Catalog: o.Catalog, Policies: o.Policies, Account: o.Account}
+			}
+			teststack.Run(t, teststack.WithPolicies(t, mode, keep), func(t *testing.T, s *teststack.Stack) {
 				attributes := teststack.Attributes{"Policy": teststack.Policy(statement)}
 				replacing := teststack.Attributes{"Policy": ""}
 				check := func(queue, topic teststack.Attributes, want string) {
 					t.Helper()
-					err := gateway.CheckAccount(options, []gateway.Declaration{{Name: "shop", Attributes: queue}}, []declared.Topic{{Name: "news", Attributes: topic}})
+					err := declare.CheckAccount(options, []declare.Queue{{Name: "shop", Attributes: queue}}, []declared.Topic{{Name: "news", Attributes: topic}})
 					fails := names && (mode == "deny" || mode == "enforce") && want != ""
 					if (err != nil) != fails || (fails && !strings.Contains(err.Error(), want)) {
 						t.Errorf("%s, %s: got %v, want the error %q: %t", mode, statement, err, want, fails)

@@ -3,7 +3,7 @@ package access_test
 import (
 	"testing"
 
-	"sqsgate/gateway"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns/declared"
@@ -31,7 +31,7 @@ func TestDenyForAnUnknownPrincipalWarnsOnce(t *testing.T) {
 			setTopicPolicy(s, "topic", policy, "200")
 			attributes := teststack.Attributes{"Policy": policy}
 			s.Declare(teststack.Declarations{
-				Queues: []gateway.Declaration{{Name: "declared", Attributes: attributes}},
+				Queues: []declare.Queue{{Name: "declared", Attributes: attributes}},
 				Topics: []declared.Topic{{Name: "listed", Attributes: attributes}},
 			})
 			if got := opts.Log.Count(unknownPrincipalWarning); got != 5*want {
@@ -39,7 +39,7 @@ func TestDenyForAnUnknownPrincipalWarnsOnce(t *testing.T) {
 			}
 
 			s.StoreQueue("stored", statement)
-			s.Server.LogWarnings(t.Context())
+			s.Server.Policies().LogWarnings(t.Context())
 			for _, name := range []string{"created", "set", "topic", "declared", "listed", "stored"} {
 				if got := opts.Log.Count(unknownPrincipalWarning, ":"+name, "user/SHOPP"); got != want {
 					t.Errorf("keys %v: %d warnings for %s, want %d", hasKeys, got, name, want)
@@ -72,7 +72,7 @@ func TestWhichPrincipalsAreUnknown(t *testing.T) {
 		} {
 			before := opts.Log.Count(unknownPrincipalWarning)
 			s.StoreQueue("q", statement)
-			s.Server.LogWarnings(t.Context())
+			s.Server.Policies().LogWarnings(t.Context())
 			if got := opts.Log.Count(unknownPrincipalWarning) - before; got != want {
 				t.Errorf("%d warnings for %s, want %d", got, statement, want)
 			}

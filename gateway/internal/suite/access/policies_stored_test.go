@@ -48,7 +48,7 @@ func TestStartWarnsOfStoredPoliciesOfAnotherAccount(t *testing.T) {
 			}
 		}
 		s.CallSNS("CreateTopic", teststack.CreateTopicParams("events", "Policy", teststack.Policy(warned["principal"]))...)
-		s.Server.LogWarnings(t.Context())
+		s.Server.Policies().LogWarnings(t.Context())
 
 		lines := p.Log.Lines("level=WARN", warning)
 		if len(lines) != len(warned)+1 || len(p.Log.Lines(warning, teststack.TopicARNPrefix+"events ")) != 1 {
@@ -67,7 +67,7 @@ func TestStartWarnsOfStoredPoliciesOfAnotherAccount(t *testing.T) {
 		_, err := s.Catalog.SetAttributes(t.Context(), "resource", teststack.Attributes{"Policy": teststack.Policy(warned["resource"])})
 		testcheck.Must(t, err)
 
-		s.Server.LogWarnings(t.Context())
+		s.Server.Policies().LogWarnings(t.Context())
 		if got := off.Log.Lines("level=WARN", warning); len(got) > 0 {
 			t.Errorf("without policies, the log has %q", got)
 		}

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/auth"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
 )
@@ -40,15 +42,15 @@ func TestOnlyEnforceRejectsDefectivePolicies(t *testing.T) {
 				s.WantSNS(snsAs(s, "ADMIN", "CreateTopic", teststack.CreateTopicParams(name, "Policy", policy["Policy"])...), status)
 				s.WantSNS(snsAs(s, "ADMIN", "SetTopicAttributes", "TopicArn", teststack.TopicARNPrefix+"old-topic", "AttributeName", "Policy", "AttributeValue", policy["Policy"]), status)
 
-				queues := []gateway.Declaration{{Name: name, Attributes: policy}}
+				queues := []declare.Queue{{Name: name, Attributes: policy}}
 				topics := []declared.Topic{{Name: name, Attributes: policy}}
-				for _, err := range []error{s.Server.Declare(t.Context(), queues), s.Server.DeclareAll(t.Context(), nil, topics)} {
+				for _, err := range []error{s.Server.Declarer().Declare(t.Context(), queues), s.Server.Declarer().DeclareAll(t.Context(), nil, topics)} {
 					if (err == nil) != (status == "200") {
 						t.Errorf("%s: declaring %s: %v", mode, statement, err)
 					}
 				}
-				_, badQueue := errors.AsType[*gateway.DeclarationError](gateway.CheckDeclaredPolicies(gateway.Options{Policies: "enforce"}, queues, nil))
-				_, badTopic := errors.AsType[*declared.Error](gateway.CheckDeclaredPolicies(gateway.Options{Policies: "enforce"}, nil, topics))
+				_, badQueue := errors.AsType[*declare.QueueError](declare.CheckPolicies(auth.Options{Policies: "enforce"}, queues, nil))
+				_, badTopic := errors.AsType[*declared.Error](declare.CheckPolicies(auth.Options{Policies: "enforce"}, nil, topics))
 				if !badQueue || !badTopic {
 					t.Errorf("%s passes the check of declared policies", statement)
 				}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/auth"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns/declared"
@@ -20,7 +21,7 @@ func TestLookupAddsAConsumerUnderTheRulesOfCreateQueue(t *testing.T) {
 	keys := p.Gateway
 	p.Gateway = func(o *gateway.Options) {
 		keys(o)
-		o.KeyLimits = map[string]gateway.KeyLimits{"LIMITED": {Queues: 1}}
+		o.KeyLimits = map[string]auth.KeyLimits{"LIMITED": {Queues: 1}}
 	}
 	p.Catalog = teststack.AutoCreateConsumers
 	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
@@ -45,7 +46,7 @@ func TestLookupAddsAConsumerUnderTheRulesOfCreateQueue(t *testing.T) {
 		s.WantAs("ADMIN", "SetQueueAttributes", teststack.SetAttributesParams("jobs", teststack.RedriveTo("orders@dead")), "200")
 		s.CreateSNSTopic("u", nil)
 		s.WantSNS(snsAs(s, "ADMIN", "Subscribe", teststack.SubscribeParams("u", "orders@subscribed")...), "200")
-		testcheck.Must(t, s.Server.DeclareAll(t.Context(), nil, []declared.Topic{{Name: "v", Subscriptions: []declared.Subscription{{Queue: "orders@declared"}}}}))
+		testcheck.Must(t, s.Server.Declarer().DeclareAll(t.Context(), nil, []declared.Topic{{Name: "v", Subscriptions: []declared.Subscription{{Queue: "orders@declared"}}}}))
 		s.WantConsumers("/local/orders", "dead", "declared", "read", "subscribed", "x1")
 
 		s.CreateYDBTopic("/local/order.events", 1) // CreateQueue rejects this name.

@@ -6,7 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/gateway"
+	"sqsgate/gateway/auth"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/internal/console"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
@@ -38,16 +39,16 @@ func TestWhichPoliciesGetAWarning(t *testing.T) {
 		"another topic":          {"alone", teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("jobs@dead", 1)}, ""},
 	} {
 		of := map[string]teststack.Attributes{c.owner: c.attributes}
-		var queues []gateway.Declaration
+		var queues []declare.Queue
 		for _, queue := range []string{"jobs", "jobs@a", "alone"} {
-			queues = append(queues, gateway.Declaration{Name: queue, Attributes: of[queue]})
+			queues = append(queues, declare.Queue{Name: queue, Attributes: of[queue]})
 		}
 		topics := []declared.Topic{{Name: "tap", Attributes: teststack.Attributes{"YdbTopic": "jobs", "Policy": of["tap"]["Policy"]}}}
-		got := gateway.DeclarationWarnings(gateway.Options{Policies: "enforce"}, queues, topics)
+		got := declare.Warnings(auth.Options{Policies: "enforce"}, queues, topics)
 		if len(got) != min(len(c.want), 1) || !strings.Contains(strings.Join(got, ""), c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
-		got = gateway.DeclarationWarnings(gateway.Options{}, queues, topics)
+		got = declare.Warnings(auth.Options{}, queues, topics)
 		if (len(got) > 0) != (name == "a loop") {
 			t.Errorf("%s, without policies: got %q", name, got)
 		}
@@ -81,7 +82,7 @@ func TestWarningsAreLoggedAndShown(t *testing.T) {
 
 		_, err := s.Catalog.SetAttributes(t.Context(), "jobs", teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("jobs@dead", 1)})
 		testcheck.Must(t, err)
-		s.Server.LogWarnings(t.Context())
+		s.Server.Policies().LogWarnings(t.Context())
 		wantLines(orders, 2)
 		wantLines("of SNS topic tap also applies", 2)
 		wantLines("the RedrivePolicy of queue jobs has no effect", 1)

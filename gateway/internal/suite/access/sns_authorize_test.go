@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/auth"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns"
@@ -86,7 +87,7 @@ func TestSNSKeyLimits(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	s := snsAuthStack(t, func(o *gateway.Options) {
-		o.KeyLimits = map[string]gateway.KeyLimits{"SHOP": {Queues: 2}, "SNS": {RequestsPerSecond: 1}}
+		o.KeyLimits = map[string]auth.KeyLimits{"SHOP": {Queues: 2}, "SNS": {RequestsPerSecond: 1}}
 		o.Now = func() time.Time { return now }
 	})
 	s.WantSNS(snsAs(s, "SNS", "CreateTopic", teststack.CreateTopicParams("bank")...), "200")

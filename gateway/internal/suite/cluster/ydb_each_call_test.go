@@ -40,7 +40,7 @@ func declareDuring(s *teststack.Stack, fault *testserver.CallFault, d teststack.
 	ctx, cancel := context.WithTimeout(s.T.Context(), 20*time.Second)
 	defer cancel()
 	fault.During(s.T, s.Control, func() {
-		err := s.Server.DeclareAll(ctx, d.Queues, d.Topics)
+		err := s.Server.Declarer().DeclareAll(ctx, d.Queues, d.Topics)
 		if !fault.Hit() {
 			testcheck.Must(s.T, err)
 		}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/gateway"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/testcheck"
@@ -32,7 +32,7 @@ func declareRepeatedly(b *testing.B, topics int) time.Duration {
 	var file teststack.Declarations
 	for i := range topics {
 		name := fmt.Sprint("n", i)
-		file.Queues = append(file.Queues, gateway.Declaration{Name: name})
+		file.Queues = append(file.Queues, declare.Queue{Name: name})
 		file.Topics = append(file.Topics, declared.Topic{Name: name, Subscriptions: []declared.Subscription{{Queue: name}}})
 	}
 

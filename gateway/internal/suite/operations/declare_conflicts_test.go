@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/auth"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/audit"
@@ -162,11 +164,11 @@ func TestInvalidDeclarationFailsAlthoughItsQueueExists(t *testing.T) {
 		`the queue "typo" does not exist`:   teststack.DeclaredSubscription("t", teststack.Attributes{"RedrivePolicy": teststack.SubscriptionRedrivePolicy("typo")}),
 		"partitions per queue":              teststack.DeclaredQueue("q", teststack.Attributes{"YdbMaxActivePartitions": "101"}),
 		"exceeds YDB's limit":               teststack.DeclaredQueue("q", teststack.Attributes{"YdbPartitionWriteSpeedBytes": "1000000000"}),
-		"RedriveAllowPolicy": {Queues: []gateway.Declaration{
+		"RedriveAllowPolicy": {Queues: []declare.Queue{
 			{Name: "q", Attributes: teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("dead", 1)}},
 			{Name: "dead", Attributes: teststack.Attributes{"RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`}},
 		}},
-		"is below": {Queues: []gateway.Declaration{
+		"is below": {Queues: []declare.Queue{
 			{Name: "q", Attributes: teststack.Attributes{"YdbMinActivePartitions": "4"}},
 			{Name: "q@other", Attributes: teststack.Attributes{"YdbMaxActivePartitions": "2"}},
 		}},
@@ -175,7 +177,7 @@ func TestInvalidDeclarationFailsAlthoughItsQueueExists(t *testing.T) {
 			s.Declare(teststack.DeclaredSubscription("t", nil))
 
 			err := s.TryDeclare(d)
-			_, ofQueue := errors.AsType[*gateway.DeclarationError](err)
+			_, ofQueue := errors.AsType[*declare.QueueError](err)
 			_, ofTopic := errors.AsType[*declared.Error](err)
 			if (!ofQueue && !ofTopic) || !strings.Contains(err.Error(), want) {
 				t.Errorf("got %v, want %q", err, want)
@@ -240,14 +242,14 @@ func TestDeclaredSubscriptionIsReportedIfItIsDenied(t *testing.T) {
 		log := new(testcheck.Log)
 		teststack.Run(t, teststack.Options{Log: log, Gateway: teststack.EnforcePolicies}, func(t *testing.T, s *teststack.Stack) {
 			d := teststack.Declarations{
-				Queues: []gateway.Declaration{{Name: "q", Attributes: teststack.Attributes{"Policy": c.ofPath}}, {Name: "q@a", Attributes: teststack.Attributes{"Policy": c.own}}},
+				Queues: []declare.Queue{{Name: "q", Attributes: teststack.Attributes{"Policy": c.ofPath}}, {Name: "q@a", Attributes: teststack.Attributes{"Policy": c.own}}},
 				Topics: []declared.Topic{{Name: "t", Subscriptions: []declared.Subscription{{Queue: "q@a"}}}},
 			}
 			s.Declare(d)
 			for source, got := range map[string][]string{
 				"the start":             log.Lines("queue q@a to SNS topic t delivers nothing"),
-				"the declared policies": gateway.ReviewDeclarations(t.Context(), gateway.Options{Policies: "enforce"}, d.Queues, d.Topics),
-				"the stored policies":   s.ReviewDeclarations(teststack.Declarations{Queues: []gateway.Declaration{{Name: "q@a"}}, Topics: d.Topics}, "audit"),
+				"the declared policies": declare.Review(t.Context(), auth.Options{Policies: "enforce"}, d.Queues, d.Topics),
+				"the stored policies":   s.ReviewDeclarations(teststack.Declarations{Queues: []declare.Queue{{Name: "q@a"}}, Topics: d.Topics}, "audit"),
 			} {
 				if len(got) != c.warnings {
 					t.Errorf("%s, by %s: %q, want %d warnings", name, source, got, c.warnings)

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/testcheck"
@@ -151,7 +151,7 @@ func TestDeletionHidesNoErrorInTheFile(t *testing.T) {
 	file.Queues[1].Attributes = teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("misspelled", 1)}
 	teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
 		err := declareAround(s, file, "CreateTopic", "last", func() { s.Call("DeleteQueue", object{"QueueUrl": "first"}) })
-		if wrong, ok := errors.AsType[*gateway.DeclarationError](err); !ok || wrong.Queue != "last" {
+		if wrong, ok := errors.AsType[*declare.QueueError](err); !ok || wrong.Queue != "last" {
 			t.Errorf("got %v, want an error in the declaration of the last queue", err)
 		}
 	})
@@ -182,7 +182,7 @@ func TestRepeatedDeletionsEndTheAttempt(t *testing.T) {
 	t.Parallel()
 	err := declareBesideDeletions(t, queuesFile("first", "last"))
 
-	if _, blamesFile := errors.AsType[*gateway.DeclarationError](err); blamesFile || !errors.Is(err, catalog.ErrNotFound) {
+	if _, blamesFile := errors.AsType[*declare.QueueError](err); blamesFile || !errors.Is(err, catalog.ErrNotFound) {
 		t.Errorf("got %v, want a missing queue, which asks for another attempt", err)
 	}
 }
@@ -194,7 +194,7 @@ func TestRepeatedDeletionsOfADeadLetterQueueDoNotBlameTheFile(t *testing.T) {
 	err := declareBesideDeletions(t, file)
 
 	const want = "queue first keeps being deleted"
-	if _, blamesFile := errors.AsType[*gateway.DeclarationError](err); blamesFile || !strings.Contains(fmt.Sprint(err), want) {
+	if _, blamesFile := errors.AsType[*declare.QueueError](err); blamesFile || !strings.Contains(fmt.Sprint(err), want) {
 		t.Errorf("got %v, want %q and no DeclarationError", err, want)
 	}
 }
@@ -221,7 +221,7 @@ func TestDeniedPeriodUndoesNoDeletion(t *testing.T) {
 		denyAltering(s, "/local/q")
 
 		err := declareAround(s, file, "CreateTopic", "late", func() { s.Call("DeleteQueue", object{"QueueUrl": "jobs"}) })
-		if _, exists := s.Catalog.Look("jobs"); exists || !errors.Is(err, gateway.ErrPeriodDenied) {
+		if _, exists := s.Catalog.Look("jobs"); exists || !errors.Is(err, declare.ErrPeriodDenied) {
 			t.Errorf("got %v, and the deleted queue exists: %v; want ErrPeriodDenied, and no queue", err, exists)
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
@@ -83,7 +84,7 @@ func TestLongerFirstPeriodFailsUntilTheJournalCanBeDescribed(t *testing.T) {
 
 			d := teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": fortnight})
 			err := s.TryDeclare(d)
-			if _, final := errors.AsType[*gateway.DeclarationError](err); err == nil || final {
+			if _, final := errors.AsType[*declare.QueueError](err); err == nil || final {
 				t.Errorf("after %s, got %v, want an error that the start retries", status, err)
 			}
 

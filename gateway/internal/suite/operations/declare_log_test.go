@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/testcheck"
@@ -13,7 +14,7 @@ import (
 func TestLogFollowsDeclaredEntriesThroughDeletion(t *testing.T) {
 	t.Parallel()
 	file := teststack.Declarations{
-		Queues: []gateway.Declaration{{Name: "payments"}, {Name: "payments@billing"}},
+		Queues: []declare.Queue{{Name: "payments"}, {Name: "payments@billing"}},
 		Topics: []declared.Topic{{Name: "events", Subscriptions: []declared.Subscription{{Queue: "payments"}}}},
 	}
 	log := new(testcheck.Log)
@@ -29,7 +30,7 @@ func TestLogFollowsDeclaredEntriesThroughDeletion(t *testing.T) {
 				t.Errorf("got %d log lines with %q, want %d:\n%s", got, texts, count, log)
 			}
 		}
-		start := func() { testcheck.Must(t, s.Server.DeclareAll(t.Context(), file.Queues, file.Topics)) }
+		start := func() { testcheck.Must(t, s.Server.Declarer().DeclareAll(t.Context(), file.Queues, file.Topics)) }
 
 		start()
 		start()

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/gateway"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/testcheck"
@@ -16,7 +16,7 @@ const stuckLimit = 2 * time.Minute
 
 func queuesFile(names ...string) (file teststack.Declarations) {
 	for _, name := range names {
-		file.Queues = append(file.Queues, gateway.Declaration{Name: name})
+		file.Queues = append(file.Queues, declare.Queue{Name: name})
 	}
 	return file
 }

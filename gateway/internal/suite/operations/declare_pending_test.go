@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/testcheck"
@@ -29,7 +30,7 @@ const (
 // shopFile declares the sharded queue shop-jobs, its dead-letter queue, and an SNS topic that delivers to it.
 func shopFile() teststack.Declarations {
 	return teststack.Declarations{
-		Queues: []gateway.Declaration{
+		Queues: []declare.Queue{
 			{Name: "shop-jobs", Attributes: teststack.Attributes{"YdbShards": "2", "RedrivePolicy": teststack.RedrivePolicy("shop-dead", 1)}},
 			{Name: "shop-dead@ydb-sqs-consumer"},
 		},

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"sqsgate/gateway"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/sns/entry"
@@ -55,7 +55,7 @@ func TestServerStartsAfterAnyRequests(t *testing.T) {
 }
 
 func contestedDeclarations() teststack.Declarations {
-	d := teststack.Declarations{Queues: []gateway.Declaration{
+	d := teststack.Declarations{Queues: []declare.Queue{
 		{Name: "jobs", Attributes: teststack.Attributes{"YdbMaxActivePartitions": "2", "RedrivePolicy": teststack.RedrivePolicy("dead", 1), "SqsManagedSseEnabled": "true"}},
 		{Name: "jobs@audit", Attributes: teststack.Attributes{"MessageRetentionPeriod": "600"}},
 		{Name: "dead", Attributes: teststack.Attributes{"YdbShards": "2", "YdbMinActivePartitions": "2", "YdbTopicRetentionSeconds": "3600"}},

@@ -69,7 +69,7 @@ func TestDeclarationKeepsRetentionIfTheAgeIsUnknown(t *testing.T) {
 
 		hurried, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if s.Server.Declare(hurried, d.Queues) == nil {
+		if s.Server.Declarer().Declare(hurried, d.Queues) == nil {
 			t.Error("a search that was cut short is not repeated")
 		}
 
@@ -151,7 +151,7 @@ func TestRestartKeepsTheBacklogOfASubscription(t *testing.T) {
 			testcheck.Elapse(70 * time.Second)
 
 			s = s.Restart(t, server)
-			testcheck.Must(t, s.Server.DeclareAll(t.Context(), nil, []declared.Topic{d}))
+			testcheck.Must(t, s.Server.Declarer().DeclareAll(t.Context(), nil, []declared.Topic{d}))
 			s.WantStoredAttribute(entry.Subscription(name, "stalled"), "MessageRetentionPeriod", "3600")
 			s.WantStoredAttribute(entry.Subscription(name, "healthy"), "MessageRetentionPeriod", "60")
 
@@ -232,7 +232,7 @@ func TestSearchForABacklogDelaysNoSubscription(t *testing.T) {
 
 		hurried, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if s.Server.DeclareAll(hurried, d.Queues, d.Topics) == nil {
+		if s.Server.Declarer().DeclareAll(hurried, d.Queues, d.Topics) == nil {
 			t.Error("the search has ended in time")
 		}
 		s.WantStoredAttribute(entry.Subscription("t", "q"), "RawMessageDelivery", "true")

@@ -26,7 +26,7 @@ func TestStalledDeclarationLeavesTimeForTheShutdown(t *testing.T) {
 			ctx, stop := context.WithCancel(t.Context())
 			time.AfterFunc(time.Second, stop)
 			began := time.Now()
-			err := s.Server.DeclareAll(ctx, file.Queues, file.Topics)
+			err := s.Server.Declarer().DeclareAll(ctx, file.Queues, file.Topics)
 
 			if took := time.Since(began); err == nil || took != 3*time.Second {
 				t.Errorf("%s: got %v after %v, want an error after 3s", name, err, took)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 )
@@ -18,15 +19,15 @@ func TestDeclare(t *testing.T) {
 	s.Call("TagQueue", object{"QueueUrl": kept, "Tags": object{"old": "1", "team": "a"}})
 	s.Call("SendMessage", object{"QueueUrl": kept, "MessageBody": "still here", "DelaySeconds": 0})
 	// The dead-letter queue comes after the queue that names it.
-	all := []gateway.Declaration{
+	all := []declare.Queue{
 		{Name: "work.fifo", Attributes: map[string]string{
 			"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead.fifo","maxReceiveCount":"3"}`, "VisibilityTimeout": "60",
 		}},
 		{Name: "dead.fifo", Attributes: map[string]string{"MessageRetentionPeriod": "1209600"}},
 		{Name: "kept", Attributes: map[string]string{"VisibilityTimeout": "8"}, Tags: map[string]string{"team": "b"}},
 	}
-	testcheck.Must(t, s.Server.Declare(t.Context(), all))
-	testcheck.Must(t, s.Server.Declare(t.Context(), all)) // as at the next start
+	testcheck.Must(t, s.Server.Declarer().Declare(t.Context(), all))
+	testcheck.Must(t, s.Server.Declarer().Declare(t.Context(), all)) // as at the next start
 	work := s.QueueAttributes(s.URL + "/000000000000/work.fifo")
 	if work["FifoQueue"] != "true" || work["VisibilityTimeout"] != "60" || !strings.Contains(teststack.Text(work["RedrivePolicy"]), "dead.fifo") {
 		t.Errorf("work.fifo: %v", work)
@@ -48,7 +49,7 @@ func TestDeclaredRedrivePolicyOpensNoQueue(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		redrive := teststack.Attributes{"RedrivePolicy": `{"deadLetterTargetArn":"` + teststack.QueueARNPrefix + `dead","maxReceiveCount":1}`}
-		testcheck.Must(t, s.Server.Declare(t.Context(), []gateway.Declaration{{Name: "work", Attributes: redrive}, {Name: "dead"}}))
+		testcheck.Must(t, s.Server.Declarer().Declare(t.Context(), []declare.Queue{{Name: "work", Attributes: redrive}, {Name: "dead"}}))
 
 		testcheck.Elapse(time.Second)
 		if teststack.IsLoaded(s, "work") || teststack.IsLoaded(s, "dead") {
@@ -61,12 +62,12 @@ func TestDeclareRejects(t *testing.T) {
 	t.Parallel()
 	s := teststack.Serve(t, teststack.Options{})
 	s.CreateQueue("there.fifo", object{"FifoQueue": "true"})
-	one := func(name string, attributes map[string]string) []gateway.Declaration {
-		return []gateway.Declaration{{Name: name, Attributes: attributes}}
+	one := func(name string, attributes map[string]string) []declare.Queue {
+		return []declare.Queue{{Name: name, Attributes: attributes}}
 	}
 	tests := []struct {
 		name  string
-		all   []gateway.Declaration
+		all   []declare.Queue
 		queue string
 		says  string
 	}{
@@ -74,13 +75,13 @@ func TestDeclareRejects(t *testing.T) {
 		{"an attribute", one("q", map[string]string{"VisibilityTimout": "1"}), "q", "VisibilityTimout"},
 		{"a value", one("q", map[string]string{"VisibilityTimeout": "43201"}), "q", "VisibilityTimeout"},
 		{"a FIFO attribute", one("q", map[string]string{"ContentBasedDeduplication": "true"}), "q", "ContentBasedDeduplication"},
-		{"a tag", []gateway.Declaration{{Name: "q", Tags: map[string]string{"aws:x": "1"}}}, "q", "aws:"},
+		{"a tag", []declare.Queue{{Name: "q", Tags: map[string]string{"aws:x": "1"}}}, "q", "aws:"},
 		{"no dead-letter queue", one("q", map[string]string{"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:none","maxReceiveCount":1}`}), "q", "RedrivePolicy"},
-		{"twice", []gateway.Declaration{{Name: "q"}, {Name: "q"}}, "q", "twice"},
+		{"twice", []declare.Queue{{Name: "q"}, {Name: "q"}}, "q", "twice"},
 	}
 	for _, tt := range tests {
-		err := s.Server.Declare(t.Context(), tt.all)
-		var bad *gateway.DeclarationError
+		err := s.Server.Declarer().Declare(t.Context(), tt.all)
+		var bad *declare.QueueError
 		if !errors.As(err, &bad) || bad.Queue != tt.queue || !strings.Contains(err.Error(), tt.says) {
 			t.Errorf("%s: %v", tt.name, err)
 		}

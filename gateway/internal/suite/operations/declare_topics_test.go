@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"sqsgate/gateway"
+	"sqsgate/gateway/declare"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/testcheck"
@@ -20,7 +20,7 @@ func TestDeclareTopics(t *testing.T) {
 	const arn = teststack.TopicARNPrefix + "orders"
 	billing := s.CreateQueue("billing", nil)
 	s.CreateQueue("kept", nil)
-	testcheck.Must(t, s.Server.DeclareAll(t.Context(), nil, []declared.Topic{{
+	testcheck.Must(t, s.Server.Declarer().DeclareAll(t.Context(), nil, []declared.Topic{{
 		Name: "orders", Attributes: map[string]string{"DisplayName": "old", "TracingConfig": "Active"}, Tags: map[string]string{"kept": "1", "team": "old"},
 		Subscriptions: []declared.Subscription{
 			{Queue: "billing", Attributes: map[string]string{"RawMessageDelivery": "true", "FilterPolicy": `{"kind":["old"]}`}},
@@ -37,8 +37,8 @@ func TestDeclareTopics(t *testing.T) {
 			{Queue: "billing", Attributes: map[string]string{"FilterPolicyScope": "MessageBody", "FilterPolicy": `{"order":{"paid":[true]}}`}},
 		},
 	}}
-	testcheck.Must(t, s.Server.DeclareAll(t.Context(), nil, all))
-	testcheck.Must(t, s.Server.DeclareAll(t.Context(), nil, all)) // as at the next start
+	testcheck.Must(t, s.Server.Declarer().DeclareAll(t.Context(), nil, all))
+	testcheck.Must(t, s.Server.Declarer().DeclareAll(t.Context(), nil, all)) // as at the next start
 
 	if after := subscriptions(); len(after) != 2 || !slices.Equal(after, before) {
 		t.Errorf("the subscriptions changed from %q to %q", before, after)
@@ -66,8 +66,8 @@ func TestDeclareTopics(t *testing.T) {
 func TestDeclareTopicsRejects(t *testing.T) {
 	t.Parallel()
 	s := teststack.Serve(t, teststack.Options{})
-	testcheck.Must(t, s.Server.Declare(t.Context(), []gateway.Declaration{{Name: "q"}}))
-	testcheck.Must(t, s.Server.DeclareAll(t.Context(), nil, []declared.Topic{{Name: "t.fifo"}}))
+	testcheck.Must(t, s.Server.Declarer().Declare(t.Context(), []declare.Queue{{Name: "q"}}))
+	testcheck.Must(t, s.Server.Declarer().DeclareAll(t.Context(), nil, []declared.Topic{{Name: "t.fifo"}}))
 	deadLetter := func(arn string) declared.Topic {
 		policy := map[string]string{"RedrivePolicy": `{"deadLetterTargetArn":"` + arn + `"}`}
 		return declared.Topic{Name: "t", Subscriptions: []declared.Subscription{{Queue: "q", Attributes: policy}}}
@@ -80,7 +80,7 @@ func TestDeclareTopicsRejects(t *testing.T) {
 		"is below":                                                      {Name: "t.fifo", Attributes: teststack.Attributes{"YdbMinActivePartitions": "4", "YdbMaxActivePartitions": "2"}},
 		"absent":                                                        {Name: "feed", Attributes: map[string]string{"YdbTopic": "absent"}},
 	} {
-		err := s.Server.DeclareAll(t.Context(), nil, []declared.Topic{topic})
+		err := s.Server.Declarer().DeclareAll(t.Context(), nil, []declared.Topic{topic})
 		if bad, ok := errors.AsType[*declared.Error](err); !ok || bad.Topic != topic.Name || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want %q", topic, err, want)
 		}

@@ -1,0 +1,15 @@
+// Package declare applies the declarations, which are the queues and SNS topics of the configuration file. It creates
+// what is missing and sets the declared attributes and tags. It never deletes or purges anything. Package pending keeps
+// requests from overtaking this work.
+//
+// A [Declarer] compares each declaration with the catalog (plan.go), and makes and logs the changes (apply.go).
+// MessageRetentionPeriod needs more care, because a wrong value expires messages. It is set before a queue is first
+// read (first_period.go), is not shortened while there is a backlog (retention.go), and is retried if YDB denies it
+// (denied.go).
+//
+// [Check], [CheckPolicies], [CheckAccount], [Warnings] and [Review] change nothing and need no server, so
+// `sqsgate check` uses them too.
+//
+// The searches for a backlog run on goroutines of their own, and DeclareAll waits for them. No mutex is held during
+// I/O; a semaphore lets one request at a time set the MessageRetentionPeriod of a queue that was never loaded.
+package declare

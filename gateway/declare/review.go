@@ -1,0 +1,163 @@
+package declare
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strings"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/auth"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/pending"
+	"sqsgate/gateway/sns"
+	"sqsgate/gateway/sns/declared"
+	"sqsgate/internal/sns/entry"
+)
+
+// Review returns warnings about valid declarations: their conflicts with what o.Catalog has stored, the
+// subscriptions that cannot deliver, and the filter policies that inherit a stored scope. It changes nothing.
+// o.Catalog is nil if the stored state is unknown.
+func Review(ctx context.Context, o auth.Options, queues []Queue, topics []declared.Topic) []string {
+	r := review{catalog: o.Catalog, policies: auth.NewPolicies(o), queues: queues, topics: topics}
+	warnings := r.deniedDeliveries()
+	if o.Catalog == nil {
+		return warnings
+	}
+
+	warnings = append(warnings, r.unwritableTargets(ctx)...)
+	warnings = append(warnings, r.inheritedScopes()...)
+	for _, plan := range r.plans(ctx) {
+		for _, c := range plan.conflicts {
+			warnings = append(warnings, fmt.Sprintf("the declaration of %s conflicts with the stored state, so serve will not apply %s: %v",
+				entry.Describe(plan.stored.Name), c.skipped, c.cause))
+		}
+	}
+	return warnings
+}
+
+// review predicts the effects of declarations.
+type review struct {
+	catalog  *catalog.Catalog // nil if the stored state is unknown
+	policies *auth.Policies
+	queues   []Queue // the declarations that are not applied yet
+	topics   []declared.Topic
+}
+
+// plans returns the updates that gateway startup would make.
+func (r *review) plans(ctx context.Context) (plans []*updatePlan) {
+	c := r.catalog
+	for _, d := range r.queues {
+		stored, exists := c.Look(d.Name)
+		if exists {
+			plans = append(plans, planQueue(ctx, c, &d, stored))
+		} else {
+			stored = catalog.Queue{Name: r.policies.CanonicalName(d.Name), FIFO: d.fifo()}
+		}
+		plans = append(plans, planRedrive(c, r.policies, r.queues, &d, stored))
+	}
+
+	for _, t := range r.topics {
+		if stored, _, exists := c.SNS().Look(entry.Topic(t.Name)); exists {
+			plans = append(plans, planTopic(ctx, c, &t, stored))
+		}
+
+		names := pending.SubscriptionNames(&t, r.policies.Names().DefaultConsumer)
+		for i, s := range t.Subscriptions {
+			if stored, exists := pending.StoredSubscription(r.catalog, names[i]); exists {
+				plans = append(plans, planSubscription(&s, stored))
+			}
+		}
+	}
+	return plans
+}
+
+// deniedDeliveries returns a warning for each subscribed queue or dead-letter queue whose policy would deny
+// deliveries from the SNS topic.
+func (r *review) deniedDeliveries() (warnings []string) {
+	for _, t := range r.topics {
+		for _, s := range t.Subscriptions {
+			subscription := entry.Describe(entry.Subscription(t.Name, s.Queue))
+			if reason := r.policies.DeliveryDenial(t.Name, s.Queue, r.asDeclared); reason != "" {
+				warnings = append(warnings, fmt.Sprintf("%s delivers nothing while policies are enforced: %s", subscription, reason))
+			}
+
+			deadLetters := r.policies.Names().NameOfARN(sns.DeadLetterARN(s.Attributes))
+			if reason := r.policies.DeliveryDenial(t.Name, deadLetters, r.asDeclared); reason != "" {
+				warnings = append(warnings, fmt.Sprintf("%s cannot use its dead-letter queue while policies are enforced: %s", subscription, reason))
+			}
+		}
+	}
+	return warnings
+}
+
+// unwritableTargets returns a warning for each subscribed queue or dead-letter queue that is a
+// changefeed or is receive-only.
+func (r *review) unwritableTargets(ctx context.Context) (warnings []string) {
+	for _, t := range r.topics {
+		for _, s := range t.Subscriptions {
+			subscription := entry.Describe(entry.Subscription(t.Name, s.Queue))
+			if what := r.unwritable(ctx, s.Queue); what != "" {
+				warnings = append(warnings, fmt.Sprintf("%s delivers nothing: the queue is %s", subscription, what))
+			}
+
+			deadLetters := r.policies.Names().NameOfARN(sns.DeadLetterARN(s.Attributes))
+			if what := r.unwritable(ctx, deadLetters); what != "" {
+				warnings = append(warnings, fmt.Sprintf("%s cannot use its dead-letter queue: %s is %s", subscription, deadLetters, what))
+			}
+		}
+	}
+	return warnings
+}
+
+// inheritedScopes returns a warning for each FilterPolicy that is declared without a scope, but applies to the message
+// body because of the stored one. On a new server, the same declaration would filter on the message attributes.
+func (r *review) inheritedScopes() (warnings []string) {
+	for _, t := range r.topics {
+		names := pending.SubscriptionNames(&t, r.policies.Names().DefaultConsumer)
+		for i, s := range t.Subscriptions {
+			stored, _ := pending.StoredSubscription(r.catalog, names[i])
+			if s.InheritsBodyScope(stored.Attributes) {
+				warnings = append(warnings, inheritedScopeWarning(stored.Name))
+			}
+		}
+	}
+	return warnings
+}
+
+func inheritedScopeWarning(entryName string) string {
+	return fmt.Sprintf("the declared FilterPolicy of %s applies to the message body, because that scope is stored: %s",
+		entry.Describe(entryName), declared.ScopeRemedy)
+}
+
+// unwritable returns why the named queue cannot be written to (see broker.Unwritable), or "" if it
+// is writable or unknown.
+func (r *review) unwritable(ctx context.Context, queue string) string {
+	stored, known := r.catalog.Look(queue)
+	if !known && strings.Contains(queue, "/") {
+		stored.Changefeed, _ = r.catalog.IsChangefeed(ctx, queue) // After a failure, the warning is merely omitted.
+	}
+	return broker.Unwritable(&stored)
+}
+
+// asDeclared returns a queue with the policy and the tags that it will have once the declarations are applied. known is
+// false if the queue is neither stored nor declared.
+func (r *review) asDeclared(queue string) (_ catalog.Queue, known bool) {
+	var stored catalog.Queue
+	if r.catalog != nil {
+		stored, known = r.catalog.Look(queue)
+	}
+	text := stored.Attributes[api.AttrPolicy]
+	tags := map[string]string{}
+	maps.Copy(tags, stored.Tags)
+
+	if d := findDeclaration(r.queues, r.policies.Names().DefaultConsumer, queue); d != nil {
+		known = true
+		maps.Copy(tags, d.Tags)
+		if value, listed := d.Attributes[api.AttrPolicy]; listed {
+			text = value
+		}
+	}
+	return catalog.Queue{Name: queue, Attributes: map[string]string{api.AttrPolicy: text}, Tags: tags}, known
+}
