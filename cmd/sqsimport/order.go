@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"sync/atomic"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -16,11 +15,10 @@ import (
 )
 
 const (
-	// movedTag marks a FIFO queue of the target whose move is unfinished. Between runs, its value is how many messages the
-	// queue may have had from moves. During a run, and so after one that was killed, it is plannedPrefix and the number
-	// that the queue would have had at the end.
-	movedTag      = "sqsimport-moved"
-	plannedPrefix = "planned:"
+	// movedTag holds the moveRecord of a FIFO queue of the target.
+	movedTag = "sqsimport-moved"
+	// recordFormat is that of a moveRecord with copies. Without any, it is only the first number.
+	recordFormat = "%d planned:%d copies:%d"
 	// maxUndeleted is how many messages of a queue a killed run can leave at both servers.
 	maxUndeleted = maxWorkers * api.MaxBatchEntries
 )
@@ -30,90 +28,133 @@ var errWouldReorder = errors.New("nothing was moved, because the target's FIFO q
 
 var errReordered = errors.New("other messages reached the target's FIFO queue during the move, and may precede older ones of their groups")
 
+// moveRecord is what a run leaves for the next one.
+type moveRecord struct {
+	// moved is how many of the target's messages are known to have been sent by a move and deleted at the source.
+	moved int64
+	// planned is moved plus the messages at the source. Moving a message does not change that sum, so it shows how far a
+	// killed run got.
+	planned int64
+	// copies is the most messages that can be at both servers.
+	copies int64
+}
+
+func parseMoveRecord(text string) (r moveRecord) {
+	_, _ = fmt.Sscanf(text, recordFormat, &r.moved, &r.planned, &r.copies) // A missing number is 0.
+	return r
+}
+
+func (r moveRecord) String() string {
+	if r.copies == 0 {
+		return strconv.FormatInt(r.moved, 10)
+	}
+	return fmt.Sprintf(recordFormat, r.moved, r.planned, r.copies)
+}
+
 // orderCheck detects the messages that other senders put into a FIFO queue of the target before or during its move. The SQS
-// API does not show their groups, so it compares the number of the queue's messages with the number of the moves' sends.
+// API does not show their groups, so it compares the number of the queue's messages with the number that were moved.
+//
+// A message that is at both servers does not count as moved. The target deduplicates it when it is sent again, so that the
+// numbers agree in the end. Another sender's message leaves a surplus.
 type orderCheck struct {
 	target *endpoint
 	name   string
-	// own is the most messages that the queue can have had from moves. A send counts even if it has failed or was a duplicate.
-	own atomic.Int64
+	// earlier is the record at the start of this run. Its copies are the surplus that the target had then.
+	earlier moveRecord
+	// sends counts the sends that the target may have stored. unanswered means that it may still store one.
+	sends      atomic.Int64
+	unanswered atomic.Bool
 }
 
-// beginOrderCheck returns errWouldReorder if the queue has had messages that no unfinished move has sent.
+// beginOrderCheck returns errWouldReorder if the queue has had more messages than earlier runs can have sent.
 func (m *move) beginOrderCheck(ctx context.Context) (*orderCheck, error) {
 	c := &orderCheck{target: m.target, name: m.name}
-	written, err := c.written(ctx)
+	written, _, err := c.written(ctx)
 	if err != nil {
 		return nil, err
 	}
-	planned := written + int64(m.counted)
 
-	state := ""
+	var found moveRecord
 	if written > 0 {
 		tags, err := m.target.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: m.target.urls[m.name]})
 		if err != nil {
-			return nil, fmt.Errorf("looking for an unfinished move at the target: %w", err)
+			return nil, fmt.Errorf("looking for an earlier move at the target: %w", err)
 		}
-		state = tags.Tags[movedTag]
+		found = parseMoveRecord(tags.Tags[movedTag])
 	}
 
-	number, wasKilled := strings.CutPrefix(state, plannedPrefix)
-	recorded, _ := strconv.ParseInt(number, 10, 64) // 0 without the tag
-	switch surplus := planned - recorded; {
-	case !wasKilled && written > recorded, wasKilled && surplus > maxUndeleted:
+	atSource := int64(m.counted)
+	moved := min(max(found.moved, found.planned-atSource), written)
+	c.earlier = moveRecord{moved: moved, planned: moved + atSource, copies: written - moved}
+	if c.earlier.copies > found.copies {
 		return nil, errWouldReorder
-	case wasKilled && surplus > 0:
-		m.progress.printf("note: queue %q: the servers have %d more messages than a killed run had counted; they are copies from that run, "+
-			"unless a producer has sent them, which can reorder their groups", m.name, surplus)
 	}
-	c.own.Store(written)
 
 	// An interruption must not leave it open whether the tag is set.
 	tagging, release := retry.WithGrace(ctx, interruptGrace)
 	defer release()
-	if err := c.tag(tagging, plannedPrefix+strconv.FormatInt(planned, 10)); err != nil {
+	ifKilled := c.earlier
+	ifKilled.copies += maxUndeleted
+	if err := c.tag(tagging, ifKilled); err != nil {
 		return nil, err
 	}
 	return c, nil
 }
 
-// noteSend counts a send that the target may have stored.
-func (c *orderCheck) noteSend() { c.own.Add(1) }
+// noteSend records the result of a send.
+func (c *orderCheck) noteSend(err error) {
+	if isRejection(err) {
+		return
+	}
 
-// end returns errReordered if the queue has had more messages than the moves have sent. Unless the move is complete, it
-// leaves their number for the next run.
-func (c *orderCheck) end(ctx context.Context, complete bool) error {
+	c.sends.Add(1)
+	if c.target.isInconclusive(err) && !isTransient(err) {
+		c.unanswered.Store(true)
+	}
+}
+
+// end returns errReordered if the queue has had messages that the moves cannot account for, and leaves the record for the
+// next run. moved is how many messages this run has deleted at the source.
+func (c *orderCheck) end(ctx context.Context, moved int64, complete bool) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
 	defer cancel()
 
-	own := c.own.Load()
-	written, err := c.written(ctx)
-	if written > own {
-		err = errReordered
-	}
+	record := moveRecord{moved: c.earlier.moved + moved, planned: c.earlier.planned}
 	if !complete {
-		return errors.Join(err, c.tag(ctx, strconv.FormatInt(own, 10)))
+		record.copies = c.earlier.copies + c.sends.Load() - moved
 	}
 
-	_, untagErr := c.target.UntagQueue(ctx, &sqs.UntagQueueInput{QueueUrl: c.target.urls[c.name], TagKeys: []string{movedTag}})
-	if untagErr != nil {
-		return errors.Join(err, fmt.Errorf("all messages were moved, but the tag %s stays at the target: %w", movedTag, untagErr))
+	written, exact, err := c.written(ctx)
+	surplus := max(written-record.moved, 0)
+	switch {
+	case surplus > record.copies && c.earlier.copies > 0:
+		err = fmt.Errorf("%w; there are %d, of which up to %d can instead be duplicates, if the previous run ended more than five minutes ago",
+			errReordered, surplus-record.copies, min(surplus-record.copies, c.earlier.copies))
+	case surplus > record.copies:
+		err = errReordered
+	case exact && !c.unanswered.Load():
+		record.copies = surplus
 	}
-	return err
+
+	// An inexact count falls as workers delete messages, so a lasting record would hide those of other senders.
+	if complete && !exact && err == nil {
+		return c.untag(ctx)
+	}
+	return errors.Join(err, c.tag(ctx, record))
 }
 
 // written returns how many messages the queue has had. Unless the target reports that, it returns how many the queue has,
-// which omits those that a worker has deleted.
-func (c *orderCheck) written(ctx context.Context) (int64, error) {
+// which omits those that a worker has deleted, and exact is false.
+func (c *orderCheck) written(ctx context.Context) (count int64, exact bool, err error) {
 	if c.target.kind == sqsgateWithShards {
 		written, err := c.target.topicSetting(ctx, c.name, definition.WrittenAttribute)
 		if !isUnknownAttribute(err) {
-			return int64(written), explainCount(err)
+			return int64(written), err == nil, explainCount(err)
 		}
 	}
 
 	visible, inFlight, delayed, err := c.target.counts(ctx, c.name)
-	return int64(visible + inFlight + delayed), explainCount(err)
+	return int64(visible + inFlight + delayed), false, explainCount(err)
 }
 
 func explainCount(err error) error {
@@ -123,10 +164,18 @@ func explainCount(err error) error {
 	return fmt.Errorf("checking whether the target's FIFO queue has had other messages: %w", err)
 }
 
-func (c *orderCheck) tag(ctx context.Context, value string) error {
-	_, err := c.target.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: c.target.urls[c.name], Tags: map[string]string{movedTag: value}})
+func (c *orderCheck) tag(ctx context.Context, record moveRecord) error {
+	_, err := c.target.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: c.target.urls[c.name], Tags: map[string]string{movedTag: record.String()}})
 	if err != nil {
 		return fmt.Errorf("recording the state of the move at the target: %w", err)
+	}
+	return nil
+}
+
+func (c *orderCheck) untag(ctx context.Context) error {
+	_, err := c.target.UntagQueue(ctx, &sqs.UntagQueueInput{QueueUrl: c.target.urls[c.name], TagKeys: []string{movedTag}})
+	if err != nil {
+		return fmt.Errorf("all messages were moved, but the tag %s stays at the target: %w", movedTag, err)
 	}
 	return nil
 }

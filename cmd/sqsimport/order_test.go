@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -85,7 +87,7 @@ func TestSendDuringAMoveIsReported(t *testing.T) {
 	_, _, err := moveMessages(t.Context(), from, to)
 	wantErrorIs(t, err, errReordered)
 	to.wantBodies(fifoQueue, "ne 0 1")
-	to.wantMovedTag("")
+	to.wantMovedTag("2")
 }
 
 func TestSendBetweenTwoRunsStopsTheSecond(t *testing.T) {
@@ -115,23 +117,106 @@ func TestSendBetweenTwoRunsStopsTheSecond(t *testing.T) {
 	from.wantBodies(fifoQueue, "2")
 }
 
+// A refused send is not at the target. One without a clear response may be, or may arrive later.
+func TestFailedSendHidesNoOtherSender(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		status       int
+		code         string
+		withProducer error
+	}{
+		{http.StatusForbidden, "AccessDenied", errWouldReorder},
+		{http.StatusTooManyRequests, "TooManyRequests", errWouldReorder},
+		{http.StatusHTTPVersionNotSupported, "Unavailable", errReordered}, // The SDK does not retry this outage.
+	} {
+		for producer, want := range map[bool]error{false: nil, true: c.withProducer} {
+			t.Run(fmt.Sprint(c.code, producer), func(t *testing.T) {
+				t.Parallel()
+				from, to := newFIFOServers(t, 3)
+				var sends atomic.Int32
+				_, _, err := moveMessages(t.Context(), from, to.filtered(func(action, _ string) (int, string) {
+					if action == "SendMessage" && sends.Add(1) > 1 {
+						return c.status, `{"__type":"` + c.code + `"}`
+					}
+					return 0, ""
+				}))
+				wantError(t, err, c.code)
+
+				if producer {
+					to.sendInGroup("new")
+				}
+				_, _, err = moveMessages(t.Context(), from, to)
+				wantErrorIs(t, err, want)
+			})
+		}
+	}
+}
+
+// After a kill, the source can still have messages that the target has. Only those may exceed the run's plan.
 func TestMoveContinuesAfterAKilledRun(t *testing.T) {
 	t.Parallel()
-	for surplus, want := range map[int]error{0: nil, maxUndeleted: nil, maxUndeleted + 1: errWouldReorder} {
-		t.Run(fmt.Sprint(surplus), func(t *testing.T) {
+	for others, want := range map[int]error{0: nil, 1: errReordered, maxUndeleted - 2: errReordered, maxUndeleted - 1: errWouldReorder} {
+		t.Run(fmt.Sprint(others), func(t *testing.T) {
 			t.Parallel()
-			from, to := newFIFOServers(t, 2)
-			for i := range 1 + surplus {
-				to.sendInGroup(fmt.Sprint("moved", i))
-			}
-			_, err := to.TagQueue(t.Context(), &sqs.TagQueueInput{QueueUrl: new(fifoQueue), Tags: values{movedTag: plannedPrefix + "3"}})
-			testcheck.Must(t, err)
+			from, to := newFIFOServers(t, 12)
 
-			_, notes, err := moveMessages(t.Context(), from, to)
+			// The run loses both servers before it deletes its second batch.
+			var deletes atomic.Int32
+			var undeleted atomic.Pointer[stubRequest]
+			source := from.filtered(func(action, request string) (int, string) {
+				if action == "DeleteMessageBatch" && deletes.Add(1) == 2 {
+					var batch stubRequest
+					_ = json.Unmarshal([]byte(request), &batch) // Without the handles, the second run fails.
+					undeleted.Store(&batch)
+				}
+				if deletes.Load() >= 2 {
+					return http.StatusForbidden, `{"__type":"AccessDenied"}`
+				}
+				return 0, ""
+			})
+			to.before.Store(new(func(string) bool { return deletes.Load() < 2 }))
+			_, _, err := moveMessages(t.Context(), source, to)
+			wantError(t, err, "recording the state")
+			to.before.Store(nil)
+			for _, entry := range undeleted.Load().Entries {
+				_, err := from.ChangeMessageVisibility(t.Context(), &sqs.ChangeMessageVisibilityInput{QueueUrl: new(fifoQueue), ReceiptHandle: &entry.ReceiptHandle})
+				testcheck.Must(t, err)
+			}
+
+			for i := range others {
+				to.sendInGroup(fmt.Sprint("new", i))
+			}
+			_, _, err = moveMessages(t.Context(), from, to)
 			wantErrorIs(t, err, want)
-			wantSame(t, "whether the surplus is noted", strings.Contains(notes, "than a killed run had counted"), surplus == maxUndeleted)
+			if others == 0 {
+				to.wantBodies(fifoQueue, "0 1 2 3 4 5 6 7 8 9 10 11")
+			}
 		})
 	}
+}
+
+func TestSecondPassMovesAStraggler(t *testing.T) {
+	t.Parallel()
+	from, to := newFIFOServers(t, 2)
+	for _, body := range []string{"2", "3"} {
+		from.sendInGroup(body)
+		_, _, err := moveMessages(t.Context(), from, to)
+		testcheck.Must(t, err)
+	}
+	to.wantBodies(fifoQueue, "0 1 2 3")
+
+	from.sendInGroup("4")
+	to.sendInGroup("new")
+	_, _, err := moveMessages(t.Context(), from, to)
+	wantErrorIs(t, err, errWouldReorder)
+}
+
+func TestInexactCountIsNotKept(t *testing.T) {
+	t.Parallel()
+	from, to := newFIFOServers(t, 2)
+	_, _, err := moveMessages(t.Context(), from, to.without(definition.WrittenAttribute))
+	testcheck.Must(t, err)
+	to.wantMovedTag("")
 }
 
 // The second run sends again what the first could not delete, as after a crash.
@@ -145,7 +230,7 @@ func TestResentMessagesAreNotAnotherSenders(t *testing.T) {
 	var during atomic.Bool
 	to.before.Store(new(func(action string) bool {
 		if action == "SendMessage" && !during.Swap(true) {
-			to.wantMovedTag(plannedPrefix + "0") // The stub reports no counts.
+			to.wantMovedTag("0 planned:0 copies:80") // The stub reports no counts.
 		}
 		return true
 	}))
@@ -156,7 +241,7 @@ func TestResentMessagesAreNotAnotherSenders(t *testing.T) {
 	_, _, err = moveMessages(t.Context(), from.server, to)
 	testcheck.Must(t, err)
 	to.wantBodies(fifoQueue, "m1 m2")
-	to.wantMovedTag("")
+	to.wantMovedTag("2")
 }
 
 func TestTargetInMemoryNeedsAFlag(t *testing.T) {
