@@ -79,18 +79,23 @@ func (e *endpoint) noteTargetConsumers(ctx context.Context, out io.Writer) {
 		return
 	}
 
-	var notes migrate.Notes
-	for _, name := range e.names() {
+	names := e.names()
+	definitions, err := readEach(ctx, names, func(ctx context.Context, name string) (*definition.Queue, error) {
 		defined, err := e.reportedDefinition(ctx, e.urls[name])
 		if err != nil && !isUnknownAttribute(err) {
 			defined = &definition.Queue{Others: &definition.Consumers{Unknown: true}}
 		}
-		noteConsumers(&notes, name, defined, "target", consumersOfTarget)
+		return defined, ctx.Err()
+	})
+	if err != nil {
+		return
 	}
 
-	if ctx.Err() == nil {
-		_ = notes.WriteNotes(out) // A line that cannot be written must not stop the move.
+	var notes migrate.Notes
+	for i, name := range names {
+		noteConsumers(&notes, name, definitions[i], "target", consumersOfTarget)
 	}
+	_ = notes.WriteNotes(out) // A line that cannot be written must not stop the move.
 }
 
 // mayOpen reports whether a move may count a queue of the source and receive from it. Either can commit the

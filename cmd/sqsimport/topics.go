@@ -79,50 +79,73 @@ func (r topicReader) read(ctx context.Context, prefix string) error {
 		r.plan.Unreadf("the access key is restricted to certain SNS topics, so any others are left out")
 	}
 
-	skipped := 0
+	var arns []string
 	for _, topic := range topics {
-		arn := aws.ToString(topic.TopicArn)
-		if !strings.HasPrefix(migrate.TopicName(arn), prefix) {
-			skipped++
-			continue
-		}
-		if err := r.readTopic(ctx, arn); err != nil {
-			return fmt.Errorf("%.400q: %w", arn, err)
+		if arn := aws.ToString(topic.TopicArn); strings.HasPrefix(migrate.TopicName(arn), prefix) {
+			arns = append(arns, arn)
 		}
 	}
-	if skipped > 0 {
+	if err := r.addTopics(ctx, arns); err != nil {
+		return err
+	}
+	if skipped := len(topics) - len(arns); skipped > 0 {
 		r.plan.Notef("%d of %d topics are left out with their subscriptions: their names do not start with %q", skipped, len(topics), prefix)
 	}
 	return nil
 }
 
-func (r topicReader) readTopic(ctx context.Context, arn string) error {
-	if !r.plan.AdmitTopic(migrate.TopicName(arn)) {
-		return nil
+// addTopics reads topics side by side, and adds them and their notes in order.
+func (r topicReader) addTopics(ctx context.Context, arns []string) error {
+	type result struct {
+		topic *migrate.Topic
+		notes *migrate.Notes
 	}
-	topic := migrate.Topic{ARN: arn}
+	results, err := readEach(ctx, arns, func(ctx context.Context, arn string) (result, error) {
+		own := r
+		own.plan = new(migrate.Plan)
+		topic, err := own.readTopic(ctx, arn)
+		if err != nil {
+			return result{}, fmt.Errorf("%.400q: %w", arn, err)
+		}
+		return result{topic, &own.plan.Notes}, nil
+	})
+	if err != nil {
+		return err
+	}
+
+	for i, read := range results {
+		if !r.plan.AdmitTopic(migrate.TopicName(arns[i])) {
+			continue
+		}
+		r.plan.Append(read.notes)
+		if read.topic != nil {
+			r.plan.LocateByARN(arns[i])
+			r.plan.AddTopic(*read.topic)
+		}
+	}
+	return nil
+}
+
+// readTopic returns nil if the topic does not exist. It adds only notes to the plan.
+func (r topicReader) readTopic(ctx context.Context, arn string) (*migrate.Topic, error) {
+	topic := &migrate.Topic{ARN: arn}
 	described, err := r.client.GetTopicAttributes(ctx, &sns.GetTopicAttributesInput{TopicArn: &arn})
 	if _, deleted := errors.AsType[*types.NotFoundException](err); deleted {
 		r.plan.Notef("topic %.300q is left out: it is listed, but does not exist", migrate.TopicName(arn))
-		return nil
+		return nil, nil
 	}
 	if err == nil {
 		topic.Attributes = described.Attributes
 	}
 	if err := r.noteRejection(err, arn, "its attributes are left out"); err != nil {
-		return err
+		return nil, err
 	}
 	topic.Tags, err = r.readTags(ctx, arn)
 	if err := r.noteRejection(err, arn, "its tags are left out"); err != nil {
-		return err
+		return nil, err
 	}
 	topic.Subscriptions, err = r.readSubscriptions(ctx, arn)
-	if err != nil {
-		return err
-	}
-	r.plan.LocateByARN(arn)
-	r.plan.AddTopic(topic)
-	return nil
+	return topic, err
 }
 
 func (r topicReader) readTags(ctx context.Context, arn string) (map[string]string, error) {
@@ -225,13 +248,17 @@ func (e *endpoint) publishedTopics(ctx context.Context) (map[string]bool, error)
 		return nil, err
 	}
 
-	published := make(map[string]bool)
-	for _, topic := range topics {
+	paths, err := readEach(ctx, topics, func(ctx context.Context, topic types.Topic) (string, error) {
 		out, err := client.GetTopicAttributes(ctx, &sns.GetTopicAttributesInput{TopicArn: topic.TopicArn})
 		if err != nil {
-			return published, err
+			return "", err
 		}
-		published[out.Attributes["YdbTopic"]] = true
+		return out.Attributes["YdbTopic"], nil
+	})
+
+	published := make(map[string]bool)
+	for _, path := range paths {
+		published[path] = true
 	}
-	return published, nil
+	return published, err
 }
