@@ -1,8 +1,10 @@
 package load
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +14,13 @@ import (
 
 // queueTag is the key of the tag that marks a queue as meant for load tests. Any value counts.
 const queueTag = "sqsload"
+
+// ownTagValue is the value that sqsload gives the tag. Unlike a value from the user, it says nothing about the queue's
+// topic, because CreateQueue also makes a queue of an existing topic.
+const ownTagValue = "created"
+
+// runConsumer matches the consumers that the mixed scenario adds to a topic.
+var runConsumer = regexp.MustCompile(`^[0-9a-z]{13}-[0-9]+$`)
 
 // probeWait is how long a receive waits for the old messages of a new queue.
 const probeWait = 5 * time.Second
@@ -28,7 +37,7 @@ func (o *Options) tags() map[string]string {
 	if o.removesQueues() || o.AllowUntagged {
 		return nil
 	}
-	return map[string]string{queueTag: "true"}
+	return map[string]string{queueTag: ownTagValue}
 }
 
 // findTagged returns those of the named queues that exist. It fails if one of them lacks the tag, or if a queue that
@@ -63,16 +72,61 @@ func topicOf(name string) string {
 	return topic
 }
 
+// checkTag fails if a queue lacks the tag, or if only sqsload has set it and the queue's topic has another use.
 func checkTag(conn *sqs.Conn, name string, queue sqs.Queue) error {
 	tags, err := conn.Tags(queue)
 	if err != nil {
 		return fmt.Errorf("%w; --allow-untagged skips this check", err)
 	}
-	if _, tagged := tags[queueTag]; !tagged {
-		return fmt.Errorf("queue %s lacks the tag %s, so %w. If it is meant for load tests, "+
-			"run 'aws sqs tag-queue --queue-url %s --tags %s=true', or pass --allow-untagged", name, queueTag, errNotOurs, queue.URL, queueTag)
+
+	var reason string
+	switch value, tagged := tags[queueTag]; {
+	case !tagged:
+		reason = "lacks the tag " + queueTag
+	case value == ownTagValue:
+		if reason, err = otherUseOfTopic(conn, queue); err != nil {
+			return fmt.Errorf("reading the definition of queue %s: %w; --allow-untagged skips this check", name, err)
+		}
 	}
-	return nil
+	if reason == "" {
+		return nil
+	}
+	return fmt.Errorf("queue %s %s, so %w. If it is meant for load tests, "+
+		"run 'aws sqs tag-queue --queue-url %s --tags %s=true', or pass --allow-untagged", name, reason, errNotOurs, queue.URL, queueTag)
+}
+
+// otherUseOfTopic says why the topic of a queue may be another application's, or returns "". Only a sqsgate reports that.
+func otherUseOfTopic(conn *sqs.Conn, queue sqs.Queue) (string, error) {
+	var out struct {
+		Attributes struct{ YdbDefinition string }
+	}
+	err := conn.Call("GetQueueAttributes", map[string]any{"QueueUrl": queue.URL, "AttributeNames": []string{"YdbDefinition"}}, &out)
+	if err != nil && strings.HasPrefix(sqs.Code(err), "Invalid") { // Other servers reject the name, with various codes.
+		return "", nil
+	}
+	if err != nil || out.Attributes.YdbDefinition == "" {
+		return "", err
+	}
+
+	var defined struct {
+		ExistingTopic bool `json:"existing_topic"`
+		Others        struct {
+			Names  []string `json:"names"`
+			Hidden int      `json:"hidden"`
+		} `json:"other_consumers"`
+	}
+	if err := json.Unmarshal([]byte(out.Attributes.YdbDefinition), &defined); err != nil {
+		return "", err
+	}
+
+	others := len(slices.DeleteFunc(defined.Others.Names, runConsumer.MatchString)) + defined.Others.Hidden
+	switch {
+	case defined.ExistingTopic:
+		return "was created by sqsload on a YDB topic that already existed (delete the queue if that was a mistake)", nil
+	case others > 0:
+		return "is on a YDB topic that has other consumers", nil
+	}
+	return "", nil
 }
 
 // openQueue creates a queue or returns the existing one.
@@ -98,8 +152,8 @@ func (r *run) openQueue(conn *sqs.Conn, name string, attributes map[string]strin
 	return queue, nil
 }
 
-// checkOldMessages fails if a new queue has messages that no sqsload has sent. CreateQueue has then made a queue of
-// another application's topic, whose readers would get the load.
+// checkOldMessages fails if a new queue has messages that no sqsload has sent. That reveals another
+// application's topic on a server that does not report who uses it.
 func checkOldMessages(conn *sqs.Conn, name string, queue sqs.Queue) error {
 	visible, err := conn.Visible(queue)
 	if err != nil || visible == 0 {

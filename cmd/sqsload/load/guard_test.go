@@ -24,6 +24,7 @@ type account struct {
 	queues   map[string]*fake
 	tags     map[string]map[string]string // of the queues that exist
 	unlisted bool                         // ListQueues returns nothing
+	defined  string                       // the YdbDefinition of every queue
 
 	mu      sync.Mutex
 	actions []string
@@ -85,7 +86,7 @@ func (a *account) manage(action, name, prefix string, tags map[string]string) ma
 		if len(a.queues[name].messages) > 0 {
 			visible = "1"
 		}
-		return map[string]any{"Attributes": map[string]string{"QueueArn": path.Base(name), "ApproximateNumberOfMessages": visible}}
+		return map[string]any{"Attributes": map[string]string{"QueueArn": path.Base(name), "ApproximateNumberOfMessages": visible, "YdbDefinition": a.defined}}
 	}
 	return nil
 }
@@ -163,6 +164,29 @@ func TestQueueOnAnotherApplicationsTopicIsRefusedEveryTime(t *testing.T) {
 		_, err := a.run(t, Options{Queue: "events"})
 		if !errors.Is(err, errNotOurs) || topic.sent != 0 || len(topic.messages) != 1 {
 			t.Errorf("got %v, %d sends and %d messages; want a refusal, and the one message", err, topic.sent, len(topic.messages))
+		}
+	}
+}
+
+func TestEmptyTopicOfAnotherApplicationIsRefusedUntilTheUserTagsItsQueue(t *testing.T) {
+	for defined, want := range map[string]error{
+		`{"existing_topic":true}`:                           errNotOurs,
+		`{"other_consumers":{"names":["analytics"]}}`:       errNotOurs,
+		`{"other_consumers":{"hidden":1}}`:                  errNotOurs,
+		`{"other_consumers":{"names":["1y2p0ij32e8e8-2"]}}`: nil,
+		`{"other_consumers":{}}`:                            nil,
+	} {
+		a := &account{tags: map[string]map[string]string{}, defined: defined}
+		for range 2 {
+			_, err := a.run(t, Options{Queue: "events", Scenario: Send})
+			if sent := a.queues["events"].sent; !errors.Is(err, want) || (sent == 0) != (want != nil) {
+				t.Errorf("%s: got %v after %d sends, want %v", defined, err, sent, want)
+			}
+		}
+
+		a.tags["events"][queueTag] = "true"
+		if _, err := a.run(t, Options{Queue: "events", Scenario: Send}); err != nil {
+			t.Errorf("%s: got %v with the user's tag", defined, err)
 		}
 	}
 }
