@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"sqsgate/consumer/internal/topology"
+	"sqsgate/internal/ydb"
 )
 
 // Offsets is the position of a queue in one partition of its topic.
@@ -64,6 +65,11 @@ func (r *topicClient) offsets(ctx context.Context) (map[int64]*PartitionOverview
 	if err != nil {
 		return nil, err
 	}
+	return r.overviews(d), nil
+}
+
+// overviews returns the partitions of a description by ID.
+func (r *topicClient) overviews(d *ydb.Description) map[int64]*PartitionOverview {
 	known := make(map[int64]*PartitionOverview, len(d.Partitions))
 	for i := range d.Partitions {
 		p := &d.Partitions[i]
@@ -83,7 +89,7 @@ func (r *topicClient) offsets(ctx context.Context) (map[int64]*PartitionOverview
 			Owner:           readerAddress(p.Reader),
 		}
 	}
-	return known, nil
+	return known
 }
 
 // describePartitions fetches the offsets of the partitions, with a timeout that leaves an Overview time to count their messages.

@@ -14,7 +14,7 @@ import (
 	"sqsgate/gateway/internal/operator"
 )
 
-// Each search of a partition costs a description of the topic and a read session, so few large searches are cheaper
+// Each search of a partition costs a read session, so few large searches are cheaper
 // than many small ones. But most partitions contribute little to a page. The first search of a partition is therefore
 // small, and a partition that runs out of results is searched again for more.
 const (
@@ -65,7 +65,7 @@ func (b *Broker) peekNewest(ctx context.Context, q *Queue, p forward.Peek, spans
 		backlogs[i] = l
 	}
 
-	if err := b.mergeNewest(ctx, p, spans, backlogs, out); err != nil {
+	if err := b.mergeNewest(consumer.WithOneDescription(ctx), p, spans, backlogs, out); err != nil {
 		return err
 	}
 

@@ -86,3 +86,20 @@ func TestNewestFirstTokenStandsAlone(t *testing.T) {
 		}
 	})
 }
+
+func TestNewestFirstDoesNotDescribeTheTopicForEachPartition(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := teststack.New(t, teststack.Options{})
+		fillUnequally(s)
+		s.Receive("q", object{"WaitTimeSeconds": 20}) // The search of a queue that is not open also describes its journal.
+		testcheck.Sleep(time.Second)
+
+		describes := func() int { return s.Control.Calls("DescribeConsumer") + s.Control.Calls("DescribeTopic") }
+		before := describes()
+		s.PeekMessages("q/messages?newest=true&limit=1000")
+		if calls := describes() - before; calls >= 10 {
+			t.Errorf("a page of 20 partitions made %d descriptions, want fewer than 10", calls)
+		}
+	})
+}
