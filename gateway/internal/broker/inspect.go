@@ -53,7 +53,7 @@ func (b *Broker) depth(ctx context.Context, q *catalog.Queue, spec consumer.Spec
 }
 
 // count counts the messages of a queue or a subscription. It prefers to ask the owning gateway, which has the counts in
-// memory. If that gateway is unreachable, fails or is too old, count reads from the topic server, which costs database
+// memory. If that gateway is unreachable or fails, count reads from the topic server, which costs database
 // quota.
 func (b *Broker) count(ctx context.Context, q *catalog.Queue, spec consumer.Spec) outcome {
 	ctx, cancel := context.WithTimeout(ctx, depthTimeout)

@@ -13,14 +13,9 @@ import (
 	"sqsgate/gateway/internal/operator"
 )
 
-const (
-	// olderOwnerGroups limits how many blocked FIFO groups are fetched and sorted locally when the gateway that owns a
-	// shard is too old to sort them by receive count.
-	olderOwnerGroups = 1000
-	// countTime is the timeout for fetching the receive counts of blocked FIFO groups from the shards. It applies
-	// if the request has no deadline.
-	countTime = 4 * time.Second
-)
+// countTime is the timeout for fetching the receive counts of blocked FIFO groups from the shards. It applies
+// if the request has no deadline.
+const countTime = 4 * time.Second
 
 // rank lists the messages that block FIFO groups in a local shard, highest receive count first.
 func (b *Broker) rank(ctx context.Context, q *Queue, spec consumer.Spec, r consumer.PeekRequest, p *forward.Peek, decoder *codec.Decoder) (*Page, error) {
@@ -108,7 +103,7 @@ func (b *Broker) askShards(ctx context.Context, p forward.Peek, shards []*shardR
 
 	var asking sync.WaitGroup
 	for _, r := range shards {
-		asking.Go(func() { r.ask(ctx, p, b.peekShard) })
+		asking.Go(func() { r.ask(ctx, b, p) })
 	}
 	asking.Wait()
 }
@@ -142,17 +137,15 @@ func (b *Broker) readShares(ctx context.Context, p forward.Peek, shards []*shard
 		r.more = r.more || len(r.entries) > own.Max
 		r.entries = nil
 		if own.Max > 0 {
-			reading.Go(func() { r.ask(ctx, own, b.peekShard) })
+			reading.Go(func() { r.ask(ctx, b, own) })
 		}
 	}
 	reading.Wait()
 }
 
-type pageSource func(ctx context.Context, shard *Queue, p forward.Peek) (*Page, error)
-
 // ask fetches the shard's blocked FIFO groups, highest receive count first.
-func (r *shardRanking) ask(ctx context.Context, p forward.Peek, fetch pageSource) {
-	page, err := fetch(ctx, r.shard, p)
+func (r *shardRanking) ask(ctx context.Context, b *Broker, p forward.Peek) {
+	page, err := b.peekShard(ctx, r.shard, p)
 	if err != nil {
 		r.err = err
 		return
@@ -162,37 +155,6 @@ func (r *shardRanking) ask(ctx context.Context, p forward.Peek, fetch pageSource
 	r.counted = page.Counted
 	r.more = page.Next != nil
 	r.incomplete = r.incomplete || page.Incomplete
-	if !page.Ranked {
-		r.rankPages(ctx, p, page.Next, fetch)
-	}
-}
-
-// rankPages is the fallback for a gateway that is too old to sort blocked FIFO groups. It pages through that gateway's
-// results, and keeps the entries with the highest receive counts.
-func (r *shardRanking) rankPages(ctx context.Context, p forward.Peek, next *consumer.Position, fetch pageSource) {
-	maxMessages := p.Max
-	compared := len(r.entries)
-	p.Ranked = false
-	p.CountOnly = false
-
-	slices.SortFunc(r.entries, byReceives)
-	for next != nil && compared < olderOwnerGroups {
-		p.Partition, p.Offset = next.Partition, next.Offset
-		p.Max = olderOwnerGroups - compared
-		page, err := fetch(ctx, r.shard, p)
-		if err != nil { // Return a partial result. If the error persists, listing all groups reports it.
-			break
-		}
-
-		next = page.Next
-		compared += len(page.Entries)
-		r.entries = append(r.entries, page.Entries...)
-		slices.SortFunc(r.entries, byReceives)
-		r.entries = slices.Delete(r.entries, min(maxMessages, len(r.entries)), len(r.entries))
-	}
-
-	r.more = compared > len(r.entries)
-	r.incomplete = r.incomplete || next != nil
 }
 
 // rankedEntries returns the entries of all shards, with the most receives first.
