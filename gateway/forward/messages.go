@@ -20,6 +20,8 @@ type Operation struct {
 	Wrote       []Written `msg:"w,omitempty"`
 	// Stamp lets the receiver reject an attempt that arrives after its own retry. Gateways of protocol 4 ignore it.
 	Stamp *Stamp `msg:"st,omitempty"`
+	// Restore is the ID of the last restore that the sender knows of, or 0. Gateways of release 0.18 omit and ignore it.
+	Restore *uint64 `msg:"re,omitempty"`
 
 	Max        int             `msg:"m,omitempty"`
 	Visibility time.Duration   `msg:"t,omitempty"`

@@ -328,8 +328,8 @@ func (z *Offsets) Msgsize() (s int) {
 func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// check for omitted fields
-	zb0001Len := uint32(30)
-	var zb0001Mask uint32 /* 30 bits */
+	zb0001Len := uint32(31)
+	var zb0001Mask uint32 /* 31 bits */
 	_ = zb0001Mask
 	if z.Shard == 0 {
 		zb0001Len--
@@ -351,89 +351,93 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 		zb0001Len--
 		zb0001Mask |= 0x100
 	}
-	if z.Max == 0 {
+	if z.Restore == nil {
 		zb0001Len--
 		zb0001Mask |= 0x200
 	}
-	if z.Visibility == 0 {
+	if z.Max == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x400
 	}
-	if z.Wait == 0 {
+	if z.Visibility == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x800
 	}
-	if z.AttemptID == "" {
+	if z.Wait == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x1000
 	}
-	if z.Handles == nil {
+	if z.AttemptID == "" {
 		zb0001Len--
 		zb0001Mask |= 0x2000
 	}
-	if z.Timeouts == nil {
+	if z.Handles == nil {
 		zb0001Len--
 		zb0001Mask |= 0x4000
 	}
-	if z.Seen == false {
+	if z.Timeouts == nil {
 		zb0001Len--
 		zb0001Mask |= 0x8000
 	}
-	if z.Messages == nil {
+	if z.Seen == false {
 		zb0001Len--
 		zb0001Mask |= 0x10000
 	}
-	if z.Target == 0 {
+	if z.Messages == nil {
 		zb0001Len--
 		zb0001Mask |= 0x20000
 	}
-	if z.Most == 0 {
+	if z.Target == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x40000
 	}
-	if z.Peek == nil {
+	if z.Most == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x80000
 	}
-	if z.Edit == nil {
+	if z.Peek == nil {
 		zb0001Len--
 		zb0001Mask |= 0x100000
 	}
-	if z.Offsets == nil {
+	if z.Edit == nil {
 		zb0001Len--
 		zb0001Mask |= 0x200000
 	}
-	if z.NoWait == false {
+	if z.Offsets == nil {
 		zb0001Len--
 		zb0001Mask |= 0x400000
 	}
-	if z.Below == false {
+	if z.NoWait == false {
 		zb0001Len--
 		zb0001Mask |= 0x800000
 	}
-	if z.Whole == false {
+	if z.Below == false {
 		zb0001Len--
 		zb0001Mask |= 0x1000000
 	}
-	if z.Backlog == false {
+	if z.Whole == false {
 		zb0001Len--
 		zb0001Mask |= 0x2000000
 	}
-	if z.WholeSend == false {
+	if z.Backlog == false {
 		zb0001Len--
 		zb0001Mask |= 0x4000000
 	}
-	if z.Part == false {
+	if z.WholeSend == false {
 		zb0001Len--
 		zb0001Mask |= 0x8000000
 	}
-	if z.Resent == false {
+	if z.Part == false {
 		zb0001Len--
 		zb0001Mask |= 0x10000000
 	}
-	if z.Depth == false {
+	if z.Resent == false {
 		zb0001Len--
 		zb0001Mask |= 0x20000000
+	}
+	if z.Depth == false {
+		zb0001Len--
+		zb0001Mask |= 0x40000000
 	}
 	// variable map header, size zb0001Len
 	o = msgp.AppendMapHeader(o, zb0001Len)
@@ -495,26 +499,35 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 			}
 		}
 		if (zb0001Mask & 0x200) == 0 { // if not omitted
+			// string "re"
+			o = append(o, 0xa2, 0x72, 0x65)
+			if z.Restore == nil {
+				o = msgp.AppendNil(o)
+			} else {
+				o = msgp.AppendUint64(o, *z.Restore)
+			}
+		}
+		if (zb0001Mask & 0x400) == 0 { // if not omitted
 			// string "m"
 			o = append(o, 0xa1, 0x6d)
 			o = msgp.AppendInt(o, z.Max)
 		}
-		if (zb0001Mask & 0x400) == 0 { // if not omitted
+		if (zb0001Mask & 0x800) == 0 { // if not omitted
 			// string "t"
 			o = append(o, 0xa1, 0x74)
 			o = msgp.AppendDuration(o, z.Visibility)
 		}
-		if (zb0001Mask & 0x800) == 0 { // if not omitted
+		if (zb0001Mask & 0x1000) == 0 { // if not omitted
 			// string "u"
 			o = append(o, 0xa1, 0x75)
 			o = msgp.AppendDuration(o, z.Wait)
 		}
-		if (zb0001Mask & 0x1000) == 0 { // if not omitted
+		if (zb0001Mask & 0x2000) == 0 { // if not omitted
 			// string "a"
 			o = append(o, 0xa1, 0x61)
 			o = msgp.AppendString(o, z.AttemptID)
 		}
-		if (zb0001Mask & 0x2000) == 0 { // if not omitted
+		if (zb0001Mask & 0x4000) == 0 { // if not omitted
 			// string "h"
 			o = append(o, 0xa1, 0x68)
 			o = msgp.AppendArrayHeader(o, uint32(len(z.Handles)))
@@ -522,7 +535,7 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				o = msgp.AppendString(o, z.Handles[za0002])
 			}
 		}
-		if (zb0001Mask & 0x4000) == 0 { // if not omitted
+		if (zb0001Mask & 0x8000) == 0 { // if not omitted
 			// string "x"
 			o = append(o, 0xa1, 0x78)
 			o = msgp.AppendArrayHeader(o, uint32(len(z.Timeouts)))
@@ -530,12 +543,12 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				o = msgp.AppendDuration(o, z.Timeouts[za0003])
 			}
 		}
-		if (zb0001Mask & 0x8000) == 0 { // if not omitted
+		if (zb0001Mask & 0x10000) == 0 { // if not omitted
 			// string "s"
 			o = append(o, 0xa1, 0x73)
 			o = msgp.AppendBool(o, z.Seen)
 		}
-		if (zb0001Mask & 0x10000) == 0 { // if not omitted
+		if (zb0001Mask & 0x20000) == 0 { // if not omitted
 			// string "b"
 			o = append(o, 0xa1, 0x62)
 			o = msgp.AppendArrayHeader(o, uint32(len(z.Messages)))
@@ -547,17 +560,17 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				}
 			}
 		}
-		if (zb0001Mask & 0x20000) == 0 { // if not omitted
+		if (zb0001Mask & 0x40000) == 0 { // if not omitted
 			// string "g"
 			o = append(o, 0xa1, 0x67)
 			o = msgp.AppendUint64(o, z.Target)
 		}
-		if (zb0001Mask & 0x40000) == 0 { // if not omitted
+		if (zb0001Mask & 0x80000) == 0 { // if not omitted
 			// string "n"
 			o = append(o, 0xa1, 0x6e)
 			o = msgp.AppendInt(o, z.Most)
 		}
-		if (zb0001Mask & 0x80000) == 0 { // if not omitted
+		if (zb0001Mask & 0x100000) == 0 { // if not omitted
 			// string "p"
 			o = append(o, 0xa1, 0x70)
 			if z.Peek == nil {
@@ -570,7 +583,7 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				}
 			}
 		}
-		if (zb0001Mask & 0x100000) == 0 { // if not omitted
+		if (zb0001Mask & 0x200000) == 0 { // if not omitted
 			// string "ed"
 			o = append(o, 0xa2, 0x65, 0x64)
 			if z.Edit == nil {
@@ -583,7 +596,7 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				}
 			}
 		}
-		if (zb0001Mask & 0x200000) == 0 { // if not omitted
+		if (zb0001Mask & 0x400000) == 0 { // if not omitted
 			// string "of"
 			o = append(o, 0xa2, 0x6f, 0x66)
 			o = msgp.AppendArrayHeader(o, uint32(len(z.Offsets)))
@@ -595,42 +608,42 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				}
 			}
 		}
-		if (zb0001Mask & 0x400000) == 0 { // if not omitted
+		if (zb0001Mask & 0x800000) == 0 { // if not omitted
 			// string "nw"
 			o = append(o, 0xa2, 0x6e, 0x77)
 			o = msgp.AppendBool(o, z.NoWait)
 		}
-		if (zb0001Mask & 0x800000) == 0 { // if not omitted
+		if (zb0001Mask & 0x1000000) == 0 { // if not omitted
 			// string "be"
 			o = append(o, 0xa2, 0x62, 0x65)
 			o = msgp.AppendBool(o, z.Below)
 		}
-		if (zb0001Mask & 0x1000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x2000000) == 0 { // if not omitted
 			// string "wh"
 			o = append(o, 0xa2, 0x77, 0x68)
 			o = msgp.AppendBool(o, z.Whole)
 		}
-		if (zb0001Mask & 0x2000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x4000000) == 0 { // if not omitted
 			// string "bl"
 			o = append(o, 0xa2, 0x62, 0x6c)
 			o = msgp.AppendBool(o, z.Backlog)
 		}
-		if (zb0001Mask & 0x4000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x8000000) == 0 { // if not omitted
 			// string "ws"
 			o = append(o, 0xa2, 0x77, 0x73)
 			o = msgp.AppendBool(o, z.WholeSend)
 		}
-		if (zb0001Mask & 0x8000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x10000000) == 0 { // if not omitted
 			// string "pa"
 			o = append(o, 0xa2, 0x70, 0x61)
 			o = msgp.AppendBool(o, z.Part)
 		}
-		if (zb0001Mask & 0x10000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x20000000) == 0 { // if not omitted
 			// string "rs"
 			o = append(o, 0xa2, 0x72, 0x73)
 			o = msgp.AppendBool(o, z.Resent)
 		}
-		if (zb0001Mask & 0x20000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x40000000) == 0 { // if not omitted
 			// string "e"
 			o = append(o, 0xa1, 0x65)
 			o = msgp.AppendBool(o, z.Depth)
@@ -761,6 +774,23 @@ func (z *Operation) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				bts, err = z.Stamp.UnmarshalMsg(bts)
 				if err != nil {
 					err = msgp.WrapError(err, "Stamp")
+					return
+				}
+			}
+		case "re":
+			if msgp.IsNil(bts) {
+				bts, err = msgp.ReadNilBytes(bts)
+				if err != nil {
+					return
+				}
+				z.Restore = nil
+			} else {
+				if z.Restore == nil {
+					z.Restore = new(uint64)
+				}
+				*z.Restore, bts, err = msgp.ReadUint64Bytes(bts)
+				if err != nil {
+					err = msgp.WrapError(err, "Restore")
 					return
 				}
 			}
@@ -983,6 +1013,12 @@ func (z *Operation) Msgsize() (s int) {
 		s += msgp.NilSize
 	} else {
 		s += z.Stamp.Msgsize()
+	}
+	s += 3
+	if z.Restore == nil {
+		s += msgp.NilSize
+	} else {
+		s += msgp.Uint64Size
 	}
 	s += 2 + msgp.IntSize + 2 + msgp.DurationSize + 2 + msgp.DurationSize + 2 + msgp.StringPrefixSize + len(z.AttemptID) + 2 + msgp.ArrayHeaderSize
 	for za0002 := range z.Handles {

@@ -45,6 +45,8 @@ type operation struct {
 	// stamp is the fencing token of a forwarded operation. It lets the receiving gateway reject an attempt that arrives
 	// after its retry (see stamps.go).
 	stamp *forward.Stamp
+	// restore is the forward.Operation.Restore of a forwarded operation.
+	restore *uint64
 	// longPoll marks a receive that is part of a client's long poll, even if this particular request has no wait time.
 	longPoll bool
 	// relayed means that the sender asked this gateway to pass the operation on to the gateway that owns the queue.

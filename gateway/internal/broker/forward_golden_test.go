@@ -145,6 +145,8 @@ func goldenExchanges() []exchange {
 		{"move without a wait", operation{kind: opMove, target: 5, maxMessages: 6, noWait: true}, outcome{}},
 		{"move below ends", operation{kind: opMove, target: 5, maxMessages: 6, noWait: true, offsets: offsets, belowEnds: true}, outcome{}},
 		{"count below ends", operation{kind: opCounts, offsets: offsets, belowEnds: true, allPartitions: true}, outcome{}},
+		{"count without a restore", operation{kind: opCounts, restore: new(uint64(0))}, outcome{}},
+		{"count after a restore", operation{kind: opCounts, restore: new(uint64(5))}, outcome{}},
 		{"release rejected", operation{kind: opReleaseRejected}, outcome{}},
 		{"edit: delete", edit("delete", 0), outcome{moved: 1}},
 		{"edit: redrive", edit("redrive", 1<<40), outcome{moved: 1}},
