@@ -108,12 +108,10 @@ func TestRestoreSurvivesACrashDuringTheFirstStart(t *testing.T) {
 			return len(history)
 		}
 
-		repeated := false
 		for crashed := range crashes {
-			repeated = check(crashed) == 2 || repeated
-		}
-		if !repeated {
-			t.Error("no crash came between the record and the removal of the mark")
+			if n := check(crashed); n != 1 {
+				t.Errorf("a crash during the start leaves %d restores, want 1", n)
+			}
 		}
 		if n := check(started); n != 1 {
 			t.Errorf("a crash after the start leaves %d restores, want 1", n)

@@ -25,6 +25,11 @@ type Report struct {
 // writes nothing, so the directory may be read-only. It fails with ErrLocked while the store is
 // open, and with fs.ErrNotExist if the directory holds no store.
 func Verify(ctx context.Context, o Options) (Report, error) {
+	return verifyThen(ctx, o, func(*Store) error { return nil })
+}
+
+// verifyThen is like Verify, and calls then if the store is intact.
+func verifyThen(ctx context.Context, o Options, then func(*Store) error) (Report, error) {
 	o.VerifyBytes = math.MaxInt64
 	s, err := newStore(o)
 	if err != nil {
@@ -35,7 +40,10 @@ func Verify(ctx context.Context, o Options) (Report, error) {
 	}
 	var report Report
 	err = s.guard(func() error {
-		return s.inspect(func() error { return s.count(ctx, &report) })
+		if err := s.inspect(func() error { return s.count(ctx, &report) }); err != nil {
+			return err
+		}
+		return then(s)
 	})
 	if err := errors.Join(err, s.lock.Close()); err != nil {
 		return Report{}, err

@@ -1,10 +1,13 @@
 package store
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"strings"
+	"log/slog"
+	"math"
 	"syscall"
 	"time"
 
@@ -12,7 +15,7 @@ import (
 )
 
 const (
-	// restoredFile marks a copy of a store on which no server has started yet. It holds the time of the copy, or nothing.
+	// restoredFile marks a copy of a store on which no server has started yet. It holds a restoreMark.
 	restoredFile = "RESTORED"
 	// spaceRestores is the key of the history of restores; see FORMAT.md.
 	spaceRestores = 0x05
@@ -29,52 +32,70 @@ func MarkRestored(o Options) error {
 		return err
 	}
 
-	err = s.guard(func() error { return s.inspect(nil) })
-	if err == nil {
-		err = ensureMark(s.opts.FS, o.Dir)
-	}
+	err = s.guard(func() error { return s.inspect(s.markInspected) })
 	return errors.Join(err, s.lock.Close())
 }
 
-// ensureMark durably marks a directory as restored. An existing mark keeps its time.
-func ensureMark(fsys vfs.FS, dir string) error {
-	path := fsys.PathJoin(dir, restoredFile)
-	_, err := fsys.Stat(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		err = writeFile(fsys, path, strings.NewReader(""))
+// restoreMark is the content of restoredFile.
+type restoreMark struct {
+	Saved time.Time `json:"saved,omitzero"` // when the copy was made; zero if that is unknown
+	Batch uint64    `json:"batch"`          // The copy has no batch after this one.
+}
+
+// markInspected durably marks the store, which must have passed inspection. An existing mark keeps its time.
+func (s *Store) markInspected() error {
+	fsys := s.opts.FS
+	mark, err := readRestoreMark(fsys, s.opts.Dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
 	}
+
+	mark.Batch = s.round
+	return errors.Join(writeRestoreMark(fsys, s.opts.Dir, mark), syncDir(fsys, s.opts.Dir))
+}
+
+func writeRestoreMark(fsys vfs.FS, dir string, mark restoreMark) error {
+	text, err := json.Marshal(mark)
 	if err != nil {
 		return err
 	}
-	return syncDir(fsys, dir)
+	return writeFile(fsys, fsys.PathJoin(dir, restoredFile), bytes.NewReader(text))
 }
 
-// writeMark marks a directory as a copy that was made at the given time.
-func writeMark(fsys vfs.FS, dir string, saved time.Time) error {
-	return writeFile(fsys, fsys.PathJoin(dir, restoredFile), strings.NewReader(saved.UTC().Format(time.RFC3339Nano)+"\n"))
+// readRestoreMark fails with fs.ErrNotExist if there is no mark. A mark that is damaged, or private to the user who made it,
+// has no time and applies to any batch.
+func readRestoreMark(fsys vfs.FS, dir string) (restoreMark, error) {
+	text, err := readFile(fsys, fsys.PathJoin(dir, restoredFile))
+	if err != nil && !errors.Is(err, fs.ErrPermission) {
+		return restoreMark{}, err
+	}
+
+	var mark restoreMark
+	if json.Unmarshal(text, &mark) != nil {
+		mark = restoreMark{Batch: math.MaxUint64}
+	}
+	return mark, nil
 }
 
 // RestoreMark reports whether the store is a restored copy, and when that copy was made. The time is zero if it is unknown.
+// Call it before the first write.
+//
+// It removes a mark that the store has advanced beyond. Either the restore is recorded already, or a release that
+// ignores the mark has run on the copy.
 func (s *Store) RestoreMark() (saved time.Time, marked bool, err error) {
-	fsys := s.opts.FS
-	path := fsys.PathJoin(s.opts.Dir, restoredFile)
-	info, err := fsys.Stat(path)
+	mark, err := readRestoreMark(s.opts.FS, s.opts.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return time.Time{}, false, nil
 	}
 	if err != nil {
 		return time.Time{}, false, err
 	}
-	if info.Size() == 0 { // Another user may have made the mark, so it need not be readable.
-		return time.Time{}, true, nil
-	}
 
-	text, err := readFile(fsys, path)
-	if err != nil {
-		return time.Time{}, false, err
+	if s.Position().Batch > mark.Batch {
+		s.opts.Logger.Info("discarding the mark of a restore, because a server has written to the data directory since", slog.String("dir", s.opts.Dir))
+		return time.Time{}, false, s.RemoveRestoreMark()
 	}
-	saved, _ = time.Parse(time.RFC3339Nano, strings.TrimSpace(string(text))) // A damaged time is an unknown time.
-	return saved, true, nil
+	return mark.Saved, true, nil
 }
 
 // RemoveRestoreMark durably removes the mark. Call it once the batch with PutRestores is durable.

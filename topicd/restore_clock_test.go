@@ -1,0 +1,48 @@
+package topicd
+
+import (
+	"runtime"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testfault"
+)
+
+func startWithClock(t *testing.T, disk vfs.FS, offset time.Duration) (*testServer, *testfault.Clock) {
+	t.Helper()
+	clock := new(testfault.Clock)
+	clock.Set(offset)
+	ts := inProcess(newServer(t, Options{FS: disk, DataDir: "data", BlobBytes: 1, Clock: clock}))
+	t.Cleanup(func() { runtime.KeepAlive(ts) }) // The finalizer of an open stream would run outside the bubble.
+	return ts, clock
+}
+
+func TestRestoreWithAWrongClockKeepsMessagesForOnePeriod(t *testing.T) {
+	const day = 24 * time.Hour
+	for name, c := range map[string]struct{ atRestore, atRestart time.Duration }{
+		"ahead at the restore": {atRestore: day},
+		"ahead at both starts": {atRestore: day, atRestart: day},
+		"behind at a restart":  {atRestart: -day},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				disk := markedCopy(t)
+				testcheck.Sleep(3 * time.Hour)
+				first, _ := startWithClock(t, disk, c.atRestore)
+				testcheck.Must(t, first.Close())
+
+				ts, clock := startWithClock(t, disk, c.atRestart)
+				testcheck.Sleep(5 * time.Minute)
+				clock.Set(0)
+				testcheck.Sleep(54 * time.Minute)
+				ts.wantStart(t, "just before the period ends", 0)
+				testcheck.Sleep(5 * time.Minute)
+				ts.wantStart(t, "after the period", 2)
+			})
+		})
+	}
+}
