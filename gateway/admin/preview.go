@@ -49,6 +49,8 @@ type Preview struct {
 	ReplayableSince, ReplayableUntil int64
 	// Retention is for how long after its arrival a message can be replayed, in milliseconds.
 	Retention int64
+	// Restored is MessageList.Restored.
+	Restored int64
 	// Origins summarizes the source queues of the messages. Its String is the "origins" parameter of the
 	// redrive-warnings route.
 	Origins operator.Origins
@@ -74,7 +76,8 @@ func (q *Queue) ReplayPeriod() time.Duration {
 func (p *Preview) Add(page *MessageList) error {
 	if page.ReplayableSince != 0 {
 		p.ReplayableSince = page.ReplayableSince
-		p.Retention = cmp.Or(p.queue.ReplayPeriod().Milliseconds(), page.Time-page.ReplayableSince)
+		p.Retention = cmp.Or(p.queue.ReplayPeriod().Milliseconds(), page.ReplayPeriod, page.Time-page.ReplayableSince)
+		p.Restored = page.Restored
 	}
 	if len(page.Messages) == 0 {
 		return nil
@@ -126,9 +129,9 @@ func (p *Preview) count(m *Message, lifetime int64) {
 		p.Exhausted++
 	}
 
-	until := m.Arrived + p.Retention
+	until := max(m.Arrived, p.Restored) + p.Retention
 	if lifetime > 0 {
-		until = min(until, m.Sent+lifetime)
+		until = min(until, max(m.Sent, p.Restored)+lifetime)
 	}
 	switch {
 	case m.Arrived < p.ReplayableSince:

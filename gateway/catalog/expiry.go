@@ -19,7 +19,7 @@ func keepExpired(q *Queue, attributes map[string]string, r *record) {
 	}
 
 	old := retention(q.Attributes)
-	limit := q.Restores.ExpiredUpTo(at, old.Milliseconds())
+	limit := q.Restores.RecordedExpiredUpTo(at, old.Milliseconds())
 	if retention(attributes) > old && limit > epochMillis(q.ExpiredBefore) {
 		q.ExpiredBefore = time.UnixMilli(limit)
 		q.RetentionRaised = time.UnixMilli(r.written)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
@@ -30,6 +31,9 @@ func (c *Catalog) loadRestores(ctx context.Context, log *Ydb_Topic.DescribeTopic
 	var history restores.History
 	if err := json.Unmarshal([]byte(described.GetAttributes()[restoresAttribute]), &history); err != nil {
 		return fmt.Errorf("reading the topic server's history of restores in %s: %w", path, err)
+	}
+	for i := range history {
+		history[i].Learned = time.Now()
 	}
 
 	c.mu.Lock()

@@ -4,6 +4,6 @@
 // A restore sets each partition back, so new messages get the offsets of lost ones. Whatever derives from an offset must
 // therefore also derive from [History.Before]. A restore also suspends expiry; see [History.ExpiredUpTo].
 //
-// A gateway exits when its topic server is restored, so its History never changes. The package does no I/O and reads no
-// clock. Times and periods are in milliseconds.
+// A gateway exits when its topic server is restored, so its History never changes. The package does no I/O and reads only
+// the monotonic clock. Times and periods are in milliseconds.
 package restores

@@ -1,6 +1,9 @@
 package restores
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // History lists the restores that led to the present data, the oldest first. It must not be modified.
 // topicd/store/FORMAT.md describes its JSON form.
@@ -16,6 +19,9 @@ type Restore struct {
 	Restored int64 `json:"restored_ms"`
 	// Topics holds the topics of the backup, by absolute path. Topics that were never written to are missing.
 	Topics map[string]Topic `json:"topics"`
+	// Learned is when this process read the record, by its monotonic clock, or the zero time. The restore preceded it,
+	// even if Restored comes from a clock that was ahead.
+	Learned time.Time `json:"-"`
 }
 
 // Topic is a topic as it was in a backup.
@@ -51,6 +57,11 @@ func (h History) Before(topic, created string, partition, offset int64) uint64 {
 // ExpiredUpTo returns the latest sent time of a message that has expired at now. For one retention period after a
 // restore, only the messages that had expired when the backup was made count as expired.
 func (h History) ExpiredUpTo(now, retention int64) int64 {
+	return h.inForce(retention).RecordedExpiredUpTo(now, retention)
+}
+
+// RecordedExpiredUpTo is like ExpiredUpTo, but ignores Learned. Its result is the same in every process, and never later.
+func (h History) RecordedExpiredUpTo(now, retention int64) int64 {
 	sent := now - retention
 	for _, r := range slices.Backward(h) {
 		if sent < r.Restored {
@@ -62,10 +73,30 @@ func (h History) ExpiredUpTo(now, retention int64) int64 {
 
 // ExpiresAt returns when a message expires. It is the inverse of ExpiredUpTo.
 func (h History) ExpiresAt(sent, retention int64) int64 {
-	for _, r := range h {
+	for _, r := range h.inForce(retention) {
 		if sent+retention > r.Saved {
 			sent = max(sent, r.Restored)
 		}
 	}
 	return sent + retention
+}
+
+// PeriodBegan returns when the last restore began a new retention period, or 0 if no restore affects expiry.
+func (h History) PeriodBegan(retention int64) int64 {
+	if len(h.inForce(retention)) == 0 {
+		return 0
+	}
+	return h[len(h)-1].Restored
+}
+
+// inForce returns h, or nil once this process has known of the last restore for a whole retention period. No step of the
+// wall clock can make that happen early.
+func (h History) inForce(retention int64) History {
+	if len(h) == 0 {
+		return nil
+	}
+	if learned := h[len(h)-1].Learned; !learned.IsZero() && time.Since(learned).Milliseconds() >= retention {
+		return nil
+	}
+	return h
 }

@@ -79,7 +79,7 @@ func (b *Broker) admitLoad(ctx context.Context, q *Queue, op *operation) error {
 	return b.requirePeriod(ctx, &q.Queue)
 }
 
-// loadExpiresBacklog reports whether q was never loaded, and has an unread message that is older than its period.
+// loadExpiresBacklog reports whether q was never loaded, and has an unread message that its period would expire.
 func (b *Broker) loadExpiresBacklog(ctx context.Context, q *catalog.Queue) (bool, error) {
 	period := time.Duration(api.QueueInt(q.Attributes, api.AttrRetention)) * time.Second
 	if b.IsOpen(q) || b.Catalog.TopicIsYoungerThan(q, period) {
@@ -92,7 +92,7 @@ func (b *Broker) loadExpiresBacklog(ctx context.Context, q *catalog.Queue) (bool
 		return false, err
 	}
 
-	limit := b.Clock.Server().Add(-period)
+	limit := time.UnixMilli(q.Restores.ExpiredUpTo(b.Clock.Server().UnixMilli(), period.Milliseconds()))
 	sent, err := searchShards(b.QueueOf(q), func(spec consumer.Spec) (time.Time, error) {
 		spec.Settings.Retention = unlimitedRetention
 		return b.Consumer.SentBefore(ctx, spec, limit, false)

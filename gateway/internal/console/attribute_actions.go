@@ -93,6 +93,7 @@ func (c *Console) confirmExpiry(r *http.Request, form input, q *admin.Queue, per
 
 	ctx, cancel := context.WithTimeout(r.Context(), expiryCountTime)
 	defer cancel()
+	entry, _ := c.opts.Catalog.Look(q.Name) // A deleted queue has no messages to count.
 	var expiring int64
 	w := &admin.Walk{Query: admin.MessageQuery{BodyLimit: 1}}
 	for page, err := range admin.Pages(w, c.messagesOf(ctx, r)) {
@@ -104,7 +105,7 @@ func (c *Console) confirmExpiry(r *http.Request, form input, q *admin.Queue, per
 			if q.FIFO { // The age of a FIFO dead letter counts from its move.
 				born = page.Messages[i].Arrived
 			}
-			if born+seconds*1000 <= page.Time {
+			if entry.Restores.ExpiresAt(born, seconds*1000) <= page.Time {
 				expiring++
 			}
 		}

@@ -157,7 +157,7 @@ type counted struct {
 
 func (c *counted) String() string {
 	return fmt.Sprint(c.Count, c.InFlight, c.Skipped, c.Exhausted, c.Sourceless,
-		c.Unreplayable, c.ReplayableSince, c.ReplayableUntil, c.Retention, c.bytes) + ";" + c.Origins.String()
+		c.Unreplayable, c.ReplayableSince, c.ReplayableUntil, c.Retention, c.Restored, c.bytes) + ";" + c.Origins.String()
 }
 
 func parseCounted(text string, into *admin.Preview) *counted {
@@ -166,7 +166,7 @@ func parseCounted(text string, into *admin.Preview) *counted {
 	c.Origins, _ = operator.ParseOrigins(origins) // Cannot fail: Origins.String produced the text.
 
 	_, _ = fmt.Sscan(numbers, &c.Count, &c.InFlight, &c.Skipped, &c.Exhausted, &c.Sourceless,
-		&c.Unreplayable, &c.ReplayableSince, &c.ReplayableUntil, &c.Retention, &c.bytes) // Empty in the first request.
+		&c.Unreplayable, &c.ReplayableSince, &c.ReplayableUntil, &c.Retention, &c.Restored, &c.bytes) // Empty in the first request.
 	return c
 }
 
@@ -198,8 +198,12 @@ func (c *Console) purgeView(ctx context.Context, r *http.Request, p *page) error
 	if err != nil {
 		return err
 	}
-	retention := cmp.Or(p.Queue.ReplayPeriod(), time.Duration(oldest.Time-oldest.ReplayableSince)*time.Millisecond)
-	p.Data = fmt.Sprintf("Messages that arrived before %s cannot be replayed afterwards. The others can be replayed until %s after their arrival, unless they expire first.",
-		formatZonedTime(oldest.ReplayableSince), formatAge(retention.Round(time.Second).Seconds()))
+	retention := cmp.Or(p.Queue.ReplayPeriod(), time.Duration(oldest.ReplayPeriod)*time.Millisecond)
+	start := "their arrival"
+	if oldest.Restored > oldest.ReplayableSince {
+		start = "their arrival or the restore of " + formatZonedTime(oldest.Restored)
+	}
+	p.Data = fmt.Sprintf("Messages that arrived before %s cannot be replayed afterwards. The others can be replayed until %s after %s, unless they expire first.",
+		formatZonedTime(oldest.ReplayableSince), formatAge(retention.Round(time.Second).Seconds()), start)
 	return nil
 }

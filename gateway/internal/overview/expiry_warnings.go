@@ -19,22 +19,13 @@ func (o *Overview) expiryWarnings(q *catalog.Queue, shown *admin.Queue) (warning
 	}
 
 	target := o.standardDeadLetterQueue(q, shown.DeadLetter.Target)
-	if o.nearsExpiry(q, *age, shownRetention(shown)) {
+	if operator.NearsExpiry(q.Restores, o.opts.Now(), *age, shownRetention(shown)) {
 		warnings = append(warnings, expiryWarning(target, shown))
 	}
-	if target != nil && o.nearsExpiry(target, *age, retentionSeconds(target)) {
+	if target != nil && operator.NearsExpiry(target.Restores, o.opts.Now(), *age, retentionSeconds(target)) {
 		warnings = append(warnings, deadLetterExpiryWarning(target, *age))
 	}
 	return warnings
-}
-
-// nearsExpiry reports whether a message of the given age has used up most of a retention period, which a restore begins
-// again. Both are in seconds.
-func (o *Overview) nearsExpiry(q *catalog.Queue, age float64, retention int64) bool {
-	sent := o.opts.Now().UnixMilli() - int64(1000*age)
-	period := 1000 * retention
-	extension := q.Restores.ExpiresAt(sent, period) - (sent + period)
-	return operator.NearsExpiry(age-float64(extension)/1000, retention)
 }
 
 // standardDeadLetterQueue returns the named dead-letter queue of a standard queue, or nil if no messages are moved
