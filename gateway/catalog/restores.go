@@ -55,3 +55,11 @@ func (q *Queue) SequenceNumber(partition, offset int64) string {
 func (q *Queue) restoreBefore(partition, offset int64) uint64 {
 	return q.Restores.Before(q.Topic, q.TopicCreated, partition, offset)
 }
+
+// PeriodUsed returns how much of a retention period a message of the given age has used. That is its age, unless a
+// restore has begun the period again. All three are in seconds.
+func (q *Queue) PeriodUsed(now time.Time, age float64, period int64) float64 {
+	sent := now.UnixMilli() - int64(1000*age)
+	extension := q.Restores.ExpiresAt(sent, 1000*period) - (sent + 1000*period)
+	return age - float64(extension)/1000
+}

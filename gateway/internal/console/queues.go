@@ -72,7 +72,7 @@ func (r queueRow) RejectsSends() bool { return receiveOnly(r.Queue) }
 
 // Expiring reports whether the oldest message nears the queue's retention period.
 func (r queueRow) Expiring() bool {
-	return operator.NearsExpiry(r.Restores, time.Now(), r.Oldest, r.retention)
+	return operator.NearsExpiry(r.PeriodUsed(time.Now(), r.Oldest, r.retention), r.retention)
 }
 
 // heading is the heading of a column, which links to the list sorted by it.

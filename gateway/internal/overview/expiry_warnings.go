@@ -19,10 +19,10 @@ func (o *Overview) expiryWarnings(q *catalog.Queue, shown *admin.Queue) (warning
 	}
 
 	target := o.standardDeadLetterQueue(q, shown.DeadLetter.Target)
-	if operator.NearsExpiry(q.Restores, o.opts.Now(), *age, shownRetention(shown)) {
+	if operator.NearsExpiry(q.PeriodUsed(o.opts.Now(), *age, shownRetention(shown)), shownRetention(shown)) {
 		warnings = append(warnings, expiryWarning(target, shown))
 	}
-	if target != nil && operator.NearsExpiry(target.Restores, o.opts.Now(), *age, retentionSeconds(target)) {
+	if target != nil && operator.NearsExpiry(target.PeriodUsed(o.opts.Now(), *age, retentionSeconds(target)), retentionSeconds(target)) {
 		warnings = append(warnings, deadLetterExpiryWarning(target, *age))
 	}
 	return warnings
