@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"sqsgate/consumer"
-	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/catalog/catalogtest"
 	"sqsgate/gateway/internal/request"
 	"sqsgate/gateway/peer"
 	"sqsgate/gateway/wire"
@@ -23,7 +23,7 @@ import (
 
 // newTestServer returns a Server without a back end.
 func newTestServer(change func(*Options)) *Server {
-	o := Options{Catalog: new(catalog.Catalog), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)}
+	o := Options{Catalog: catalogtest.Unread(), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)}
 	if change != nil {
 		change(&o)
 	}
@@ -46,7 +46,7 @@ func TestOptions(t *testing.T) {
 		"timeout":    func(o *Options) { o.RequestTimeout = -1 },
 		"bytes":      func(o *Options) { o.MaxInFlightBytes = 1 },
 	} {
-		o := Options{Catalog: new(catalog.Catalog), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)}
+		o := Options{Catalog: catalogtest.Unread(), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)}
 		change(&o)
 		if _, err := New(o); err == nil {
 			t.Errorf("a wrong %s is accepted", name)

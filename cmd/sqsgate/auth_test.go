@@ -8,7 +8,7 @@ import (
 	"sqsgate/config"
 	"sqsgate/consumer"
 	"sqsgate/gateway"
-	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/catalog/catalogtest"
 	"sqsgate/partition"
 )
 
@@ -16,7 +16,7 @@ import (
 // import the gateway, so it has its own list.
 func TestKeysKnowTheActions(t *testing.T) {
 	t.Parallel()
-	front, err := gateway.New(gateway.Options{Catalog: new(catalog.Catalog), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)})
+	front, err := gateway.New(gateway.Options{Catalog: catalogtest.Unread(), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)})
 	if err != nil {
 		t.Fatal(err)
 	}

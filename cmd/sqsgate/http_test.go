@@ -15,7 +15,7 @@ import (
 	"sqsgate/config"
 	"sqsgate/consumer"
 	"sqsgate/gateway"
-	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/catalog/catalogtest"
 	"sqsgate/partition"
 )
 
@@ -63,7 +63,7 @@ func TestSlowClients(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				p := gatewayProcess{log: slog.New(slog.DiscardHandler), cfg: config.Config{Gateway: config.Gateway{RequestTimeout: 10 * time.Second}}}
-				front, err := gateway.New(gateway.Options{Catalog: new(catalog.Catalog), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)})
+				front, err := gateway.New(gateway.Options{Catalog: catalogtest.Unread(), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)})
 				if err != nil {
 					t.Fatal(err)
 				}

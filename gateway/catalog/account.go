@@ -3,17 +3,12 @@ package catalog
 import (
 	"context"
 	"time"
+
+	"sqsgate/gateway/catalog/internal/replica"
 )
 
 // accountWait bounds the wait for the record of a changed account.
 const accountWait = 3 * time.Second
-
-// Account returns the account that RecordAccount has stored last, or "" if the catalog log has none.
-func (c *Catalog) Account() string {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	return c.state.account
-}
 
 // RecordAccount stores the account in the gateway's ARNs, unless the log has it. It needs Options.RecordSettings, and
 // may be called from Options.Admitting onward.
@@ -27,15 +22,11 @@ func (c *Catalog) RecordAccount(ctx context.Context, account string) error {
 		return nil
 	}
 
-	data, err := c.encode(&record{Op: opSettings, Deployment: new(c.names.deployment()), Account: account})
+	seq, result, err := c.log.Enqueue(replica.Record{Op: replica.OpSettings, Deployment: new(c.names.Deployment()), Account: account})
 	if err != nil {
 		return err
 	}
-	seq, result, err := c.enqueue(data)
-	if err != nil {
-		return err
-	}
-	defer c.appender.Complete(seq, outcome{}) // ends the wait, but leaves the record queued
+	defer c.log.Detach(seq)
 	if recorded == "" {
 		return nil
 	}

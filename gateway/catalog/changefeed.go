@@ -21,7 +21,7 @@ type table struct {
 
 // noteTable registers a table that a listing shows, and reports whether it has changefeeds.
 func (w *scanner) noteTable(p string) bool {
-	if w.c.opts.Tables == nil {
+	if !w.findsChangefeeds {
 		return false
 	}
 	t := w.tables[p]
@@ -41,7 +41,7 @@ func (w *scanner) addChangefeeds(ctx context.Context, topics map[string]string) 
 	defer cancel()
 	for _, p := range due[:min(len(due), tablesPerScan)] {
 		t := w.tables[p]
-		feeds, err := w.c.server.Changefeeds(ctx, p)
+		feeds, err := w.server.Changefeeds(ctx, p)
 		if err == nil || ydb.Missing(err) || ydb.Denied(err) { // other applications' tables may be private
 			t.feeds = feeds
 		} else {

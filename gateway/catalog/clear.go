@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
 
+	"sqsgate/gateway/catalog/internal/replica"
 	"sqsgate/internal/ydb"
 )
 
@@ -19,20 +20,19 @@ const clearWorkers = 32
 // queue root, because a later queue would find their messages. These drops are not coordinated through the catalog log,
 // so Clear is only for a database without other gateways. It can be retried after an error.
 func (c *Catalog) Clear(ctx context.Context) error {
-	if err := c.catchUp(ctx); err != nil {
+	if err := c.log.CatchUp(ctx); err != nil {
 		return err
 	}
-	c.mu.RLock()
-	entries := slices.Collect(maps.Values(c.state.queues))
-	c.mu.RUnlock()
+	var entries []replica.Entry
+	c.Visit(func(all map[string]replica.Entry) { entries = slices.Collect(maps.Values(all)) })
 	// The SNS topics go first, so that nothing is delivered to a missing queue.
-	for _, selected := range []func(*entry) bool{(*entry).isSNSTopic, func(e *entry) bool { return e.sns == nil }} {
+	for _, selected := range []func(*replica.Entry) bool{(*replica.Entry).IsSNSTopic, func(e *replica.Entry) bool { return e.SNS == nil }} {
 		var deletions errgroup.Group
 		deletions.SetLimit(clearWorkers)
 		for i := range entries {
 			if e := &entries[i]; selected(e) {
 				deletions.Go(func() error {
-					if _, err := c.delete(ctx, *e); !errors.Is(err, ErrNotFound) {
+					if _, err := c.deleter.delete(ctx, *e); !errors.Is(err, ErrNotFound) {
 						return err
 					}
 					return nil
@@ -43,12 +43,12 @@ func (c *Catalog) Clear(ctx context.Context) error {
 			return err
 		}
 	}
-	found := (&scanner{c: c, pace: rate.NewLimiter(rate.Inf, 0)}).listRoot(ctx)
+	found := (&scanner{server: c.server, names: c.names, pace: rate.NewLimiter(rate.Inf, 0)}).listRoot(ctx)
 	if err := errors.Join(found.failed...); err != nil {
 		return err
 	}
 	for topic, id := range found.topics {
-		if len(c.entriesOn(topic)) > 0 {
+		if len(c.EntriesOn(topic)) > 0 {
 			continue // A client has just created a queue.
 		}
 		if err := ydb.Repeat(ctx, func() error { return ydb.DropTopic(ctx, c.opts.Topics, topic, id) }); err != nil {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"sqsgate/internal/retry"
@@ -26,7 +25,7 @@ func (c *Catalog) LatestWriteTime() time.Time { return c.opts.Clock.Latest() }
 // confirmed. AwaitClock returns ErrUnavailable if ctx ends first.
 func (c *Catalog) AwaitClock(ctx context.Context) (measured bool, err error) {
 	for c.opts.Clock.Unverified() {
-		if c.Writable() != nil {
+		if c.log.Writable() != nil {
 			return false, nil //nolint:nilerr // Searches must work on a full database.
 		}
 
@@ -36,54 +35,4 @@ func (c *Catalog) AwaitClock(ctx context.Context) (measured bool, err error) {
 		}
 	}
 	return true, nil
-}
-
-// measureClock measures a remote server's clock from the write time of a no-op record, at startup and whenever the
-// gateway's clock has been reset. Serving a queue's receives and deletes measures the clock too, but a gateway may own
-// no queue.
-func (c *Catalog) measureClock(ctx context.Context) {
-	if c.opts.Clock == nil || !c.opts.Clock.Remote || c.await(ctx) != nil {
-		return
-	}
-
-	for {
-		if c.opts.Clock.Unverified() && c.Writable() == nil {
-			measurement := c.opts.Clock.Measure()
-			if o, err := c.write(ctx, probeRecord()); err == nil { // The error is ignored, because client requests report an outage.
-				measurement.End(time.UnixMilli(o.written))
-			}
-		}
-
-		if !retry.Wait(ctx, probeInterval, nil) {
-			return
-		}
-	}
-}
-
-// dropFutureCutoffs clears each expiry cutoff (Queue.ExpiredBefore) that was computed while the server's clock was
-// ahead, because it would remove messages that have not expired.
-func (c *Catalog) dropFutureCutoffs(ctx context.Context) []error {
-	if c.opts.Clock.Unverified() {
-		return nil
-	}
-
-	var dropped []string
-	c.mu.Lock()
-	for name, e := range c.state.queues {
-		if !e.RetentionRaised.IsZero() && c.opts.Clock.IsFuture(e.RetentionRaised) {
-			e.ExpiredBefore = time.Time{}
-			e.RetentionRaised = time.Time{}
-			c.state.queues[name] = e
-			c.policy.stale = true
-			dropped = append(dropped, name)
-		}
-	}
-	c.mu.Unlock()
-
-	for _, name := range dropped {
-		c.logger.LogAttrs(ctx, slog.LevelInfo, "ignoring the time at which a retention period was raised, because it is in the future",
-			slog.String("queue", name))
-		c.requestSnapshot()
-	}
-	return nil
 }

@@ -4,12 +4,26 @@
 //
 // The package is part of sqsgate's server, and its API can change in any release.
 //
-// # The log
+// # The log and its clients
 //
-// The catalog is a log: the single-partition topic "catalog" in the state root, the YDB directory that holds sqsgate's
-// own topics. Every gateway tails it and applies its records to an identical state machine (state.go; FORMAT.md
-// describes the records). To make a change, a gateway appends a record and waits until it reads that record back. Among
-// conflicting records the first in log order wins, so all gateways see the same winner.
+// The catalog is a log that every gateway replicates (package internal/replica; FORMAT.md describes the records). To
+// make a change, a gateway appends a record and waits until it reads that record back. Among conflicting records the
+// first in log order wins, so all gateways see the same winner.
+//
+// The log knows nothing of the queues' topics. Its clients do, and wire.go shows what each of them depends on:
+//
+//   - resolver finds the queue for a name (lookup.go);
+//   - creator creates, adopts and restores queues, and rolls back failed creations (create.go);
+//   - deleter deletes queues and drops their topics (delete.go);
+//   - setter changes attributes (set.go);
+//   - verifier removes queues whose topic has disappeared (verify.go);
+//   - scanner periodically looks for such queues, for new topics, and for unfinished work (scan.go);
+//   - retainer sets how long topics keep messages (retention_sync.go), and retentionWatch checks that they still do;
+//   - quota enforces the Limits (limits.go);
+//   - ownership tells whether a topic or consumer may belong to another application (foreign.go);
+//   - splitThresholds makes throttled FIFO partitions split (split_threshold.go).
+//
+// The methods of Catalog and SNS are the operations that other packages call, built from these clients.
 //
 // # A stale copy
 //
@@ -22,7 +36,7 @@
 //   - on a FIFO queue, a purge, a duplicate send, and the loading of a partition.
 //
 // If the log's topic is dropped and created again, the copy is invalid. The gateway then neither reads nor writes the
-// new log, and Run fails (log_identity.go).
+// new log, and Run fails (internal/replica/log_identity.go).
 //
 // # Topics
 //
@@ -50,24 +64,15 @@
 // # Settings
 //
 // The log also records the queue root, which is the directory of the queues' topics, and the default consumer. Nothing
-// is served or changed until they match the gateway's own (admission.go).
+// is served or changed until they match the gateway's own (package internal/admission).
 //
 // # Goroutines and locks
 //
-// Run starts these goroutines, and returns when they have ended:
+// Run starts the goroutines of the log and of the settings check, and one each for the scanner, retentionWatch,
+// splitThresholds and the cache of other applications' consumers (package internal/consumers). It returns when they
+// have ended.
 //
-//   - the settings check, and the wait for a replaced log;
-//   - the tail, which reads the log, is the only writer of the state, and starts a watcher of its own progress;
-//   - the appender, which owns the write session (package internal/appender);
-//   - the periodic scan;
-//   - the check of how long topics keep unread messages (retention_watch.go);
-//   - the snapshot writer;
-//   - the write probe, and the measurement of the server's clock (clock.go);
-//   - the cache of other applications' consumers (package internal/consumers);
-//   - the goroutine that lowers the split thresholds of FIFO topics (split_threshold.go);
-//   - the goroutine that records the format level, which is the version of the stored formats (level.go).
-//
-// Catalog.mu guards the state, and the appender and the retention watch have their own mutexes. None is held during
-// I/O. The per-name lock is held during I/O, and only avoids duplicate work. Package internal/scheme has a separate
-// lock for each topic's AlterTopic calls.
+// A client with state in memory guards it with its own mutex. The mutex of quota is taken before the lock of the log's
+// view, and the others after it. None is held during I/O. The per-name lock is held during I/O, and only avoids
+// duplicate work. Package internal/scheme has a separate lock for each topic's AlterTopic calls.
 package catalog

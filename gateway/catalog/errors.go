@@ -6,8 +6,22 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
+	"sqsgate/gateway/catalog/internal/replica"
 	"sqsgate/gateway/catalog/internal/scheme"
 	"sqsgate/internal/ydb"
+)
+
+var (
+	// ErrNotFound means that there is no queue of this name.
+	ErrNotFound = replica.ErrNotFound
+	// ErrUnavailable means that the topic server or the catalog could not be reached in time.
+	// The change may or may not have been applied, and the call can be retried.
+	ErrUnavailable = scheme.ErrUnavailable
+	// ErrInvalidName means that the name does not map to a valid topic path and consumer name.
+	ErrInvalidName = replica.ErrInvalidName
+	// ErrRejected means that the topic server rejects the settings that the attributes
+	// specify, or that the path exists and is not a topic.
+	ErrRejected = errors.New("topic settings are rejected")
 )
 
 // rejected reports whether the server has rejected the request permanently.
@@ -31,14 +45,6 @@ func rejection(err error) error {
 		return fmt.Errorf("%w: %w", ErrDatabaseLimit, err)
 	}
 	return fmt.Errorf("%w: %w", ErrRejected, err)
-}
-
-// retryChanging turns the error for a concurrently altered topic into ErrUnavailable.
-func retryChanging(err error) error {
-	if errors.Is(err, ydb.ErrChanging) {
-		return unavailable(err)
-	}
-	return err
 }
 
 func unavailable(cause error) error { return scheme.Unavailable(cause) }

@@ -4,25 +4,22 @@ import (
 	"context"
 	"time"
 
-	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
 
 // A queue expires messages only once a gateway has loaded it, that is, begun to read with its consumer. Until then, the
 // backlog of an existing topic is intact, and the first MessageRetentionPeriod that somebody sets applies to all of it.
 
-// LacksChosenPeriod reports whether q is a queue on another application's topic, and nobody has set its
-// MessageRetentionPeriod.
-func (q *Queue) LacksChosenPeriod() bool {
-	return !q.OnOwnTopic() && q.FlatJournal && q.Attributes[attrRetention] == "" && !snsentry.Is(q.Name)
-}
-
 // CheckNeverLoaded reports whether q is known not to have expired any message by the default MessageRetentionPeriod.
 // That holds for a discovered, unused queue (CheckOnlyFound). It also holds if CreateQueue has added q to an existing
 // topic without that attribute, and no gateway has loaded q since.
 func (c *Catalog) CheckNeverLoaded(ctx context.Context, q *Queue) (bool, error) {
-	if q.LacksChosenPeriod() && c.opts.StatePath != nil {
-		journal, err := c.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: c.opts.StatePath(*q), Stats: true})
+	return c.ownership.checkNeverLoaded(ctx, q)
+}
+
+func (o *ownership) checkNeverLoaded(ctx context.Context, q *Queue) (bool, error) {
+	if q.LacksChosenPeriod() && o.statePath != nil {
+		journal, err := o.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: o.statePath(*q), Stats: true})
 		if err != nil {
 			return false, err
 		}
@@ -30,7 +27,7 @@ func (c *Catalog) CheckNeverLoaded(ctx context.Context, q *Queue) (bool, error) 
 			return !wasWritten(journal), nil
 		}
 	}
-	return c.CheckOnlyFound(ctx, q)
+	return o.checkOnlyFound(ctx, q)
 }
 
 // TopicIsYoungerThan reports whether the topic of q is known to have been created within the given time.

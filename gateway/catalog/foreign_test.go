@@ -1,6 +1,10 @@
 package catalog
 
-import "testing"
+import (
+	"testing"
+
+	"sqsgate/gateway/catalog/internal/replica"
+)
 
 func TestDeletionDropsOnlyTopicsThatAGatewayMayHaveCreated(t *testing.T) {
 	const created = "1700000000000/7" // 1,700,000,000 s
@@ -15,7 +19,7 @@ func TestDeletionDropsOnlyTopicsThatAGatewayMayHaveCreated(t *testing.T) {
 		"early release without creation times": {Queue{Created: 1_700_000_000}, false},
 		"early release on an older topic":      {Queue{TopicCreated: created, Created: 1_700_000_061}, true},
 	} {
-		if keeps := new(Catalog).keepsTopic(&entry{Queue: c.queue}); keeps != c.keeps {
+		if keeps := new(deleter).keepsTopic(&replica.Entry{Queue: c.queue}); keeps != c.keeps {
 			t.Errorf("%s: the topic is kept: %v, want %v", name, keeps, c.keeps)
 		}
 	}

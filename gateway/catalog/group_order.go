@@ -3,6 +3,7 @@ package catalog
 import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/gateway/catalog/internal/replica"
 	"sqsgate/internal/ydb"
 )
 
@@ -10,29 +11,16 @@ import (
 //
 // Adding partitions to a topic without autopartitioning moves groups to other partitions, where their new messages
 // overtake the older ones. An empty topic is no exception, because senders learn of the new partitions only later.
-func (c *Catalog) alteration(e *entry, t *Ydb_Topic.DescribeTopicResult, s settings, named []string) (*Ydb_Topic.AlterTopicRequest, error) {
+func alteration(view *replica.View, e *replica.Entry, t *Ydb_Topic.DescribeTopicResult, s settings, named []string) (*Ydb_Topic.AlterTopicRequest, error) {
 	req, err := s.alter(e.Topic, t, named)
 	if err != nil {
 		return nil, err
 	}
 
 	adds := req.GetAlterPartitioningSettings().GetSetMinActivePartitions() > t.GetPartitioningSettings().GetMinActivePartitions()
-	if adds && !ydb.AutoPartitioned(t) && c.hasFIFOEntry(e.Topic) {
+	if adds && !ydb.AutoPartitioned(t) && view.HasFIFOEntry(e.Topic) {
 		return nil, &AttributeError{"raising " + attrMinPartitions + " would reorder FIFO message groups, because the topic has no autopartitioning; " +
 			"stop the senders, drain the topic's FIFO queues, and add the partitions in YDB"}
 	}
 	return req, nil
-}
-
-// hasFIFOEntry reports whether a FIFO queue or FIFO SNS topic is on the topic, or is being created there.
-func (c *Catalog) hasFIFOEntry(topic string) bool {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-
-	for _, e := range c.state.queues {
-		if e.FIFO && e.Topic == topic {
-			return true
-		}
-	}
-	return false
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
-	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog/internal/replica"
 	"sqsgate/internal/ydb"
 )
 
@@ -25,42 +25,51 @@ func (e *HiddenError) Error() string {
 }
 
 // noteHidden records whether the gateway lacks permission to describe the queue's topic, and logs each change.
-func (c *Catalog) noteHidden(ctx context.Context, e entry, hidden bool) {
-	c.mu.Lock()
-	before := c.hidden[e.Name]
+func (v *verifier) noteHidden(ctx context.Context, e replica.Entry, hidden bool) {
+	v.mu.Lock()
+	before := v.hidden[e.Name]
 	if hidden {
-		c.hidden[e.Name] = e.Topic
+		v.hidden[e.Name] = e.Topic
 	} else {
-		delete(c.hidden, e.Name)
+		delete(v.hidden, e.Name)
 	}
-	c.mu.Unlock()
+	v.mu.Unlock()
 	switch {
 	case hidden && before == "":
-		c.logger.LogAttrs(ctx, slog.LevelError, "no permission to describe the queue's topic; the queue is unavailable",
+		v.logger.LogAttrs(ctx, slog.LevelError, "no permission to describe the queue's topic; the queue is unavailable",
 			slog.String("queue", e.Name), slog.String("topic", e.Topic))
 	case !hidden && before != "":
-		c.logger.LogAttrs(ctx, slog.LevelInfo, "the queue's topic is no longer hidden by permissions", slog.String("queue", e.Name))
+		v.logger.LogAttrs(ctx, slog.LevelInfo, "the queue's topic is no longer hidden by permissions", slog.String("queue", e.Name))
 	}
+}
+
+// hiddenTopics returns the topics that the gateway has no permission to describe, by queue name.
+func (v *verifier) hiddenTopics() map[string]string {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return maps.Clone(v.hidden)
+}
+
+// hiddenTopic returns the queue's topic if the gateway has no permission to describe it, or else "".
+func (v *verifier) hiddenTopic(name string) string {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.hidden[name]
 }
 
 // Troubles returns a *HiddenError for each queue whose topic the gateway has no permission to describe, joined into
 // one error, or nil if there is none.
 func (c *Catalog) Troubles() error {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
+	hidden := c.verifier.hiddenTopics()
 	var errs []error
-	for _, name := range slices.Sorted(maps.Keys(c.hidden)) {
-		if _, known := c.state.queues[name]; !known {
+	for _, name := range slices.Sorted(maps.Keys(hidden)) {
+		if _, known := c.Entry(name); !known {
 			continue // the queue was deleted meanwhile
 		}
-		errs = append(errs, &HiddenError{Queue: name, Topic: c.hidden[name]})
+		errs = append(errs, &HiddenError{Queue: name, Topic: hidden[name]})
 	}
 	return errors.Join(errs...)
 }
-
-// formerConsumer was the default consumer for every server in earlier versions. It is still the
-// default for the embedded server.
-const formerConsumer = api.DefaultConsumer
 
 // AnotherConsumerError means that a queue was created with a different default consumer.
 // Only a gateway with that default consumer can serve it.
@@ -72,9 +81,9 @@ func (e *AnotherConsumerError) Error() string {
 	return fmt.Sprintf("queue %s has the consumer %s, and not %s: start the gateway with --consumer %s", e.Queue, e.There, e.Wanted, e.There)
 }
 
-// usesFormerConsumer reports whether a queue that lacks its consumer was created with formerConsumer.
-func (c *Catalog) usesFormerConsumer(e entry, t *Ydb_Topic.DescribeTopicResult) bool {
-	there := ydb.ConsumerOf(t, formerConsumer)
-	usesDefault := e.Consumer == c.opts.Consumer && e.Consumer != formerConsumer
+// usesFormerConsumer reports whether a queue that lacks its consumer was created with the former default.
+func (v *verifier) usesFormerConsumer(e replica.Entry, t *Ydb_Topic.DescribeTopicResult) bool {
+	there := ydb.ConsumerOf(t, replica.FormerConsumer)
+	usesDefault := e.Consumer == v.names.Consumer && e.Consumer != replica.FormerConsumer
 	return usesDefault && there != nil && !ydb.Shared(there)
 }

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
-	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog/internal/replica"
 )
 
 // ErrDatabaseLimit means that the database has no room for more paths, shards or partitions.
@@ -82,10 +82,18 @@ func (l *Limits) checkGrowth(used, more usage) error {
 	return nil
 }
 
+// quota enforces the Limits on the entries of the log, and on those that requests are about to add.
+type quota struct {
+	log *replica.Log
+
+	limits   atomic.Pointer[Limits]
+	reserved reserved
+}
+
 // reserved counts what in-flight requests will add, so that concurrent requests cannot
 // exceed a limit together.
 type reserved struct {
-	mu sync.Mutex // taken before Catalog.mu
+	mu sync.Mutex // taken before the view's lock
 	usage
 	ended chan struct{} // closed when a reservation ends; nil if nobody waits on it
 }
@@ -93,15 +101,15 @@ type reserved struct {
 // reserve counts new queues and partitions against the limits while their record is being written. Call unreserve when
 // the write has ended. If a limit is exceeded only because of other reservations, reserve waits for those, since they
 // may fail or already be counted twice.
-func (c *Catalog) reserve(ctx context.Context, queues, partitions int64) (unreserve func(), err error) {
+func (q *quota) reserve(ctx context.Context, queues, partitions int64) (unreserve func(), err error) {
 	more := usage{queues, partitions}
 	for {
-		ended, err := c.tryReserve(more)
+		ended, err := q.tryReserve(more)
 		if err != nil {
 			return nil, err
 		}
 		if ended == nil {
-			return func() { c.reserved.end(more) }, nil
+			return func() { q.reserved.end(more) }, nil
 		}
 		select {
 		case <-ended:
@@ -112,14 +120,13 @@ func (c *Catalog) reserve(ctx context.Context, queues, partitions int64) (unrese
 }
 
 // tryReserve makes a reservation, or returns a channel that is closed when another reservation has ended.
-func (c *Catalog) tryReserve(more usage) (ended <-chan struct{}, err error) {
-	r := &c.reserved
+func (q *quota) tryReserve(more usage) (ended <-chan struct{}, err error) {
+	r := &q.reserved
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c.mu.RLock()
-	recorded := usage{int64(len(c.state.queues)), c.state.partitions}
-	c.mu.RUnlock()
-	limits := c.limits.Load()
+	var recorded usage
+	recorded.queues, recorded.partitions = q.log.Usage()
+	limits := q.limits.Load()
 	if err := limits.checkGrowth(recorded, more); err != nil {
 		return nil, err
 	}
@@ -146,26 +153,8 @@ func (r *reserved) end(u usage) {
 	}
 }
 
-// minPartitions returns how much a queue with these attributes counts toward Limits.Partitions.
-func minPartitions(attributes map[string]string) int64 {
-	if n, err := strconv.ParseInt(attributes[attrMinPartitions], 10, 32); err == nil && n > 0 {
-		return n
-	}
-	return defaultMinPartitions * api.QueueInt(attributes, attrShards)
-}
-
 // SetLimits replaces Options.Limits for subsequent requests.
 func (c *Catalog) SetLimits(l Limits) {
 	l = l.withDefaults()
-	c.limits.Store(&l)
-}
-
-// noteFreed calls Options.PathsFreed if the record completes a deletion or the conversion of a legacy subscription. A
-// rollback does not count: it frees only what the failed attempt took.
-func (c *Catalog) noteFreed(r *record, o *outcome) {
-	frees := r.Op == opDeleted || r.Op == opFreed || r.Op == opRetired
-	freed := frees && o.verdict == applied && o.entry.bound
-	if freed && c.opts.PathsFreed != nil {
-		c.opts.PathsFreed()
-	}
+	c.quota.limits.Store(&l)
 }

@@ -7,8 +7,8 @@ package catalog
 import (
 	"context"
 	"fmt"
-	"slices"
 
+	"sqsgate/gateway/catalog/internal/replica"
 	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
@@ -18,29 +18,29 @@ import (
 // Frozen. Like RecordCut and EndConversion, it does nothing at any other stage, and returns ErrNotFound if q has been
 // deleted.
 func (s SNS) Freeze(ctx context.Context, q Queue) error {
-	e, due, err := s.c.atStage(q, snsentry.OwnConsumer)
+	e, due, err := s.atStage(q, snsentry.OwnConsumer)
 	if !due {
 		return err
 	}
-	if err := s.c.retainFor(ctx, &e); err != nil {
+	if err := s.retainer.retainFor(ctx, &e); err != nil {
 		return err
 	}
-	return s.c.advance(ctx, &e, snsentry.Frozen, nil)
+	return s.advance(ctx, &e, snsentry.Frozen, nil)
 }
 
 // RecordCut records the current end offset of each partition as the point where the SNS topic's consumer takes over
 // from the subscription's own. That advances q from the stage Frozen to Cut. It fails if DescribeTopic, whose response
 // may be cached, lacks any of the given partitions.
 func (s SNS) RecordCut(ctx context.Context, q Queue, seen []int64) error {
-	e, due, err := s.c.atStage(q, snsentry.Frozen)
+	e, due, err := s.atStage(q, snsentry.Frozen)
 	if !due {
 		return err
 	}
-	d, err := s.c.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: e.Topic, Stats: true})
+	d, err := s.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: e.Topic, Stats: true})
 	if err != nil {
 		return err
 	}
-	if !e.isOn(d.Topic) {
+	if !e.IsOn(d.Topic) {
 		return unavailable(fmt.Errorf("topic %s or its consumer %s is missing", e.Topic, e.Consumer))
 	}
 	for _, id := range seen {
@@ -48,37 +48,37 @@ func (s SNS) RecordCut(ctx context.Context, q Queue, seen []int64) error {
 			return unavailable(fmt.Errorf("the description of topic %s lacks partition %d", e.Topic, id))
 		}
 	}
-	return s.c.advance(ctx, &e, snsentry.Cut, partitionEnds(d))
+	return s.advance(ctx, &e, snsentry.Cut, partitionEnds(d))
 }
 
 // EndConversion completes the switch of the subscription q to its SNS topic's consumer (from the stage Cut to Cursor),
 // and drops the subscription's own consumer and journal. All messages below the offsets that RecordCut stored must have
 // been processed durably. If only the drop fails, the periodic scan repeats it.
 func (s SNS) EndConversion(ctx context.Context, q Queue) error {
-	e, due, err := s.c.atStage(q, snsentry.Cut)
+	e, due, err := s.atStage(q, snsentry.Cut)
 	if due {
-		err = s.c.advance(ctx, &e, snsentry.Cursor, nil)
+		err = s.advance(ctx, &e, snsentry.Cursor, nil)
 	}
 	if err != nil {
 		return err
 	}
-	return s.c.retire(ctx, q.Name)
+	return s.deleter.retire(ctx, q.Name)
 }
 
 // atStage returns the subscription q from memory, and reports whether it is at the given conversion stage.
-func (c *Catalog) atStage(q Queue, stage snsentry.Stage) (e entry, is bool, err error) {
-	e, ok := c.inMemory(q.Name)
-	if !ok || e.Incarnation != q.Incarnation || !e.isSubscription() {
-		return entry{}, false, ErrNotFound
+func (s SNS) atStage(q Queue, stage snsentry.Stage) (e replica.Entry, is bool, err error) {
+	e, ok := s.log.Entry(q.Name)
+	if !ok || e.Incarnation != q.Incarnation || !e.IsSubscription() {
+		return replica.Entry{}, false, ErrNotFound
 	}
-	return e, e.stage() == stage, nil
+	return e, e.Stage() == stage, nil
 }
 
 // advance records the next conversion stage of the legacy subscription e. It also succeeds if another gateway's
 // record came first.
-func (c *Catalog) advance(ctx context.Context, e *entry, stage snsentry.Stage, cut map[int64]int64) error {
-	o, err := c.write(ctx, record{Op: opStage, Name: e.Name, Incarnation: e.Incarnation, Stage: stage, Cut: cut})
-	if err == nil && o.verdict == absent {
+func (s SNS) advance(ctx context.Context, e *replica.Entry, stage snsentry.Stage, cut map[int64]int64) error {
+	o, err := s.log.Append(ctx, replica.Record{Op: replica.OpStage, Name: e.Name, Incarnation: e.Incarnation, Stage: stage, Cut: cut})
+	if err == nil && o.Verdict == replica.Absent {
 		return ErrNotFound
 	}
 	return err
@@ -86,18 +86,18 @@ func (c *Catalog) advance(ctx context.Context, e *entry, stage snsentry.Stage, c
 
 // retire drops the consumer and the journal that a legacy subscription used before its conversion to the SNS topic's
 // consumer. It needs no coordination with other gateways, because neither name is ever used again.
-func (c *Catalog) retire(ctx context.Context, name string) error {
-	e, ok := c.inMemory(name)
-	if !ok || !e.retiring() {
+func (d *deleter) retire(ctx context.Context, name string) error {
+	e, ok := d.log.Entry(name)
+	if !ok || !e.Retiring() {
 		return nil
 	}
-	d := drop{c: c, e: e, keepTopic: true}
-	err := d.run(ctx)
+	job := drop{deleter: d, e: e, keepTopic: true}
+	err := job.run(ctx)
 	if err == nil {
-		err = c.removeJournal(ctx, e)
+		err = d.removeJournal(ctx, e)
 	}
 	if err == nil {
-		_, err = c.write(ctx, record{Op: opRetired, Name: e.Name, Incarnation: e.Incarnation})
+		_, err = d.log.Append(ctx, replica.Record{Op: replica.OpRetired, Name: e.Name, Incarnation: e.Incarnation})
 	}
 	if err != nil {
 		return fmt.Errorf("removing the consumer and the journal of the converted subscription %s: %w", name, err)
@@ -108,14 +108,8 @@ func (c *Catalog) retire(ctx context.Context, name string) error {
 // retireAll drops the leftover consumers and journals of all subscriptions that have been converted to share their
 // SNS topic's consumer.
 func (w *scanner) retireAll(ctx context.Context) (failed []error) {
-	w.c.mu.RLock()
-	left := slices.DeleteFunc(slices.Clone(w.c.state.sns), func(name string) bool {
-		e := w.c.state.queues[name]
-		return !e.retiring()
-	})
-	w.c.mu.RUnlock()
-	for _, name := range left {
-		failed = add(failed, w.c.retire(ctx, name))
+	for _, name := range w.log.Retiring() {
+		failed = add(failed, w.deleter.retire(ctx, name))
 		if ctx.Err() != nil {
 			break
 		}

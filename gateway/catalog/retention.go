@@ -7,6 +7,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/gateway/catalog/internal/replica"
 	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
@@ -33,16 +34,16 @@ type need struct {
 }
 
 // needOf returns the retention that an entry with the settings s requires.
-func needOf(e *entry, s settings) need {
+func needOf(e *replica.Entry, s settings) need {
 	n := need{consumer: e.Consumer, unread: s.availability, binding: s.retentionAsked || e.OnOwnTopic()}
-	if e.isSNSTopic() {
+	if e.IsSNSTopic() {
 		n.unread = snsTopicAvailability
-		if e.mayCreateOrDropTopic() {
+		if e.MayCreateOrDropTopic() {
 			n.base = s.topicRetention
 		}
 	}
 	n.least = n.unread
-	if !s.retentionAsked || retention(e.Attributes) <= leastRetention {
+	if !s.retentionAsked || replica.RetentionOf(e.Attributes) <= leastRetention {
 		n.least = min(n.unread, leastRetention)
 	}
 	if _, ok := e.Attributes[attrTopicRetention]; ok {
@@ -159,3 +160,7 @@ func (p retentionPlan) shortestPeriod() (period time.Duration) {
 	}
 	return period
 }
+
+// snsTopicAvailability is how long an SNS topic's consumer keeps unread messages if no subscription needs them. It
+// covers the deduplication window of a FIFO topic.
+const snsTopicAvailability = 10 * time.Minute

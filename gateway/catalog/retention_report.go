@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"strconv"
 	"time"
+
+	"sqsgate/gateway/catalog/internal/replica"
 )
 
 // A topic can remove unread messages before MessageRetentionPeriod ends. A queue then reports the shorter period, so that
@@ -21,7 +23,7 @@ const (
 // reported returns the MessageRetentionPeriod to report for q. A topic with a storage limit removes messages by size, so
 // no period describes it.
 func (s shortfall) reported(q *Queue) time.Duration {
-	promised := retention(q.Attributes)
+	promised := replica.RetentionOf(q.Attributes)
 	if s == (shortfall{}) || s.storageMiB > 0 {
 		return promised
 	}
@@ -56,7 +58,7 @@ func (c *Catalog) ReportedRetention(ctx context.Context, q *Queue) int64 {
 // It is false for a consumer that gets its availability period only once it is used. That queue would soon report a longer
 // period than the client has set.
 func (c *Catalog) IsReportedRetention(ctx context.Context, q *Queue, value string) (bool, error) {
-	if !shortens(q, value) || c.repairAwaitsUse(q) {
+	if !shortens(q, value) || c.ownership.repairAwaitsUse(q) {
 		return false, nil
 	}
 
@@ -78,8 +80,8 @@ func (c *Catalog) WasReportedRetention(ctx context.Context, q *Queue, value stri
 	if err != nil {
 		return false, err
 	}
-	unrepaired := shortfall{promised: retention(q.Attributes), kept: t.GetRetentionPeriod().AsDuration()}
-	if c.repairAwaitsUse(q) && q.LacksChosenPeriod() && inSeconds(unrepaired.reported(q)) == value {
+	unrepaired := shortfall{promised: replica.RetentionOf(q.Attributes), kept: t.GetRetentionPeriod().AsDuration()}
+	if c.ownership.repairAwaitsUse(q) && q.LacksChosenPeriod() && inSeconds(unrepaired.reported(q)) == value {
 		return true, nil
 	}
 	return inSeconds(shortfallOf(q, t).reported(q)) == value, nil
@@ -87,7 +89,7 @@ func (c *Catalog) WasReportedRetention(ctx context.Context, q *Queue, value stri
 
 // shortens reports whether value is a MessageRetentionPeriod below that of q.
 func shortens(q *Queue, value string) bool {
-	return value != "" && retention(map[string]string{attrRetention: value}) < retention(q.Attributes)
+	return value != "" && replica.RetentionOf(map[string]string{attrRetention: value}) < replica.RetentionOf(q.Attributes)
 }
 
 func inSeconds(d time.Duration) string { return strconv.FormatInt(int64(d/time.Second), 10) }

@@ -6,8 +6,14 @@ import (
 	"path"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 	"golang.org/x/time/rate"
 
+	"sqsgate/gateway/catalog/internal/keylock"
+	"sqsgate/gateway/catalog/internal/replica"
+	"sqsgate/gateway/catalog/internal/scheme"
+	"sqsgate/internal/clock"
 	"sqsgate/internal/repeats"
 	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
@@ -27,9 +33,25 @@ const (
 	maxSkippedScans = 32
 )
 
-// scanner finds topics that were created or dropped externally.
+// scanner finds topics that were created or dropped externally, and completes the work that any gateway has left
+// unfinished. Only its own goroutine uses it.
 type scanner struct {
-	c     *Catalog
+	log      *replica.Log
+	server   *scheme.Client
+	names    replica.Names
+	keys     *keylock.Mutex
+	retainer *retainer
+	deleter  *deleter
+	verifier *verifier
+	creator  *creator
+	clock    *clock.Clock
+	logger   *slog.Logger
+
+	interval         time.Duration                      // Options.RefreshInterval
+	removeState      func(context.Context, Queue) error // Options.RemoveState
+	findsChangefeeds bool                               // Options.Tables is set
+	failures         prometheus.Counter
+
 	scans int
 	// plain holds when to check each topic that is not a queue again, so that not every scan describes all unrelated
 	// topics. It has only the topics that the last scan saw.
@@ -41,6 +63,12 @@ type scanner struct {
 	pace   *rate.Limiter // limits directory listings
 	// markersSeen holds when a scan first listed each marker directory (marker.go).
 	markersSeen map[string]time.Time
+}
+
+func newScanFailures(r prometheus.Registerer) prometheus.Counter {
+	return promauto.With(r).NewCounter(prometheus.CounterOpts{
+		Name: "sqsgate_catalog_refresh_failures_total", Help: "Failed scans for externally created or dropped topics.",
+	})
 }
 
 // scanBackoff delays the next check of a topic or directory by a number of scans.
@@ -56,16 +84,12 @@ func (r scanBackoff) longer(now int) scanBackoff {
 	return scanBackoff{identity: r.identity, until: now + interval, interval: interval}
 }
 
-// refresh scans the queue root immediately and then every RefreshInterval, until ctx ends.
-func (c *Catalog) refresh(ctx context.Context) {
-	if c.await(ctx) != nil {
+// run scans the queue root immediately and then every RefreshInterval, until ctx ends.
+func (w *scanner) run(ctx context.Context) {
+	if w.log.Await(ctx) != nil {
 		return
 	}
-	w := scanner{
-		c: c, plain: map[string]scanBackoff{}, bare: map[string]scanBackoff{}, tables: map[string]table{},
-		pace: rate.NewLimiter(listRate, listRate), markersSeen: map[string]time.Time{},
-	}
-	ticker := time.NewTicker(c.opts.RefreshInterval)
+	ticker := time.NewTicker(w.interval)
 	defer ticker.Stop()
 	var line repeats.Line
 	for {
@@ -74,10 +98,10 @@ func (c *Catalog) refresh(ctx context.Context) {
 		case len(failed) == 0:
 			line.Reset()
 		case ctx.Err() == nil:
-			c.metrics.failures.Inc()
+			w.failures.Inc()
 			for _, err := range failed {
 				if line.ShouldLog(err) {
-					c.logger.LogAttrs(ctx, slog.LevelWarn, "topic scan failed", slog.Any("error", err))
+					w.logger.LogAttrs(ctx, slog.LevelWarn, "topic scan failed", slog.Any("error", err))
 				}
 			}
 		}
@@ -104,10 +128,10 @@ func (w *scanner) scan(ctx context.Context) (failed []error) {
 		w.finishDeletes,
 		func(ctx context.Context) []error { return w.checkKnown(ctx, found) },
 		func(ctx context.Context) []error { return w.adoptNew(ctx, found) },
-		w.c.removeOrphaned,
-		w.c.dropFutureCutoffs,
+		w.removeOrphaned,
+		w.log.DropFutureCutoffs,
 		w.retireAll,
-		w.c.recheckRetention,
+		w.retainer.recheckRetention,
 		w.removeMarkers,
 	}
 	for _, step := range steps {
@@ -123,14 +147,11 @@ func (w *scanner) scan(ctx context.Context) (failed []error) {
 
 // addSNSTopics adds the topics that SNS topics have created, which are not under the queue root.
 func (w *scanner) addSNSTopics(ctx context.Context, topics map[string]string) error {
-	w.c.mu.RLock()
-	none := len(w.c.state.sns) == 0
-	w.c.mu.RUnlock()
-	if none {
+	if !w.log.HasSNSEntries() {
 		return nil
 	}
-	dir := path.Join(w.c.names.state, snsentry.Directory)
-	children, err := w.c.server.List(ctx, dir)
+	dir := path.Join(w.names.State, snsentry.Directory)
+	children, err := w.server.List(ctx, dir)
 	for _, child := range children {
 		topics[path.Join(dir, child.GetName())] = ydb.TopicID(child)
 	}
@@ -138,16 +159,12 @@ func (w *scanner) addSNSTopics(ctx context.Context, topics map[string]string) er
 }
 
 func (w *scanner) finishDeletes(ctx context.Context) (failed []error) {
-	w.c.mu.RLock()
-	var left []string
-	for name := range w.c.state.deleting {
-		left = append(left, name)
-	}
-	w.c.mu.RUnlock()
-	for _, name := range left {
+	left := w.log.Deletions()
+	for i := range left {
+		name := left[i].Name
 		err := w.locked(ctx, name, func(ctx context.Context) error {
-			if e, ok := w.c.deleting(name); ok {
-				return w.c.finishDelete(ctx, e, false)
+			if e, ok := w.log.Deleting(name); ok {
+				return w.deleter.finishDelete(ctx, e, false)
 			}
 			return nil
 		})
@@ -170,41 +187,39 @@ func add(failed []error, err error) []error {
 // checkKnown removes a queue from the catalog if its topic was dropped or recreated, and completes unfinished
 // creations.
 func (w *scanner) checkKnown(ctx context.Context, found *listing) (failed []error) {
-	// Collect the queues that the directory listing does not confirm. They are checked afterwards, because mu must not
-	// be held during I/O.
-	w.c.mu.RLock()
+	// Collect the queues that the directory listing does not confirm. They are checked afterwards, because the view must
+	// not be locked during I/O.
 	var doubtful []string
-	for name, e := range w.c.state.queues {
-		identity, listed := found.topics[e.Topic]
-		// Skip a subscription without its own consumer, because the check of its SNS topic covers it. Also skip topics
-		// that an interrupted listing did not reach, to avoid describing all of them.
-		if e.stage() == snsentry.Cursor || (!listed && found.interrupted) {
-			identity = e.TopicCreated
-			listed = true
+	w.log.Visit(func(entries map[string]replica.Entry) {
+		for name, e := range entries {
+			identity, listed := found.topics[e.Topic]
+			// Skip a subscription without its own consumer, because the check of its SNS topic covers it. Also skip topics
+			// that an interrupted listing did not reach, to avoid describing all of them.
+			if e.Stage() == snsentry.Cursor || (!listed && found.interrupted) {
+				identity = e.TopicCreated
+				listed = true
+			}
+			confirmed := e.Bound && listed && ydb.SameTopic(identity, e.TopicCreated)
+			if !confirmed || w.verifier.isInDoubt(name) {
+				doubtful = append(doubtful, name)
+			}
 		}
-		_, missing := w.c.missing[name]
-		_, hidden := w.c.hidden[name]
-		confirmed := e.bound && listed && ydb.SameTopic(identity, e.TopicCreated)
-		if hidden || missing || !confirmed {
-			doubtful = append(doubtful, name)
-		}
-	}
-	w.c.mu.RUnlock()
+	})
 
 	// An entry may have changed meanwhile, so it is read again under the lock of its name.
 	for _, name := range doubtful {
 		err := w.locked(ctx, name, func(ctx context.Context) error {
-			e, ok := w.c.inMemory(name)
+			e, ok := w.log.Entry(name)
 			switch {
 			case !ok:
 				return nil
-			case e.bound:
-				_, err := w.c.verify(ctx, e)
+			case e.Bound:
+				_, err := w.verifier.verify(ctx, e)
 				return err
-			case w.c.ServerTime().Sub(time.Unix(e.Created, 0)).Abs() < creationGrace:
+			case w.clock.Server().Sub(time.Unix(e.Created, 0)).Abs() < creationGrace:
 				return nil
 			default:
-				_, err := w.c.provision(ctx, e)
+				_, err := w.creator.provision(ctx, e)
 				return err
 			}
 		})
@@ -231,20 +246,20 @@ func (w *scanner) adoptNew(ctx context.Context, found *listing) (failed []error)
 			continue
 		}
 
-		name, parsed, consumer, err := w.c.names.parse(w.c.names.name(topic))
+		name, parsed, consumer, err := w.names.Parse(w.names.Name(topic))
 		if err != nil || parsed != topic {
 			continue // the topic's path is not a valid queue name
 		}
-		if _, ok := w.c.inMemory(name); ok {
+		if _, ok := w.log.Entry(name); ok {
 			continue
 		}
 
 		err = w.locked(ctx, name, func(ctx context.Context) error {
 			// A request may have created the queue while the scan waited for the lock.
-			if _, ok := w.c.inMemory(name); ok {
+			if _, ok := w.log.Entry(name); ok {
 				return nil
 			}
-			_, err := w.c.adopt(ctx, name, topic, consumer)
+			_, err := w.creator.adopt(ctx, name, topic, consumer)
 			return err
 		})
 		if ydb.Denied(err) { // other applications' topics may be private
@@ -271,7 +286,7 @@ func (w *scanner) adoptNew(ctx context.Context, found *listing) (failed []error)
 func (w *scanner) locked(ctx context.Context, name string, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, objectTimeout)
 	defer cancel()
-	unlock, err := w.c.keys.Lock(ctx, name)
+	unlock, err := w.keys.Lock(ctx, name)
 	if err != nil {
 		return unavailable(err)
 	}

@@ -26,7 +26,7 @@ type listing struct {
 // exponential backoff.
 func (w *scanner) listRoot(ctx context.Context) *listing {
 	found := &listing{topics: map[string]string{}, bare: map[string]scanBackoff{}}
-	w.list(ctx, w.c.names.root, found)
+	w.list(ctx, w.names.Root, found)
 	if found.interrupted && w.bare != nil {
 		maps.Copy(w.bare, found.bare) // the next scan skips these directories, and so gets further
 	} else {
@@ -44,7 +44,7 @@ func (w *scanner) list(ctx context.Context, dir string, found *listing) (hasTopi
 	}
 	for _, child := range w.children(ctx, dir, found) {
 		p := path.Join(dir, child.GetName())
-		if hidden(child.GetName()) || scheme.Within(p, w.c.names.state) {
+		if scheme.IsHidden(child.GetName()) || scheme.Within(p, w.names.State) {
 			continue
 		}
 		switch child.GetType() { //nolint:exhaustive // every other kind holds no topics
@@ -57,7 +57,7 @@ func (w *scanner) list(ctx context.Context, dir string, found *listing) (hasTopi
 			hasTopics = true
 		}
 	}
-	if !hasTopics && !found.interrupted && dir != w.c.names.root {
+	if !hasTopics && !found.interrupted && dir != w.names.Root {
 		found.bare[dir] = before.longer(w.scans)
 	}
 	return hasTopics
@@ -77,11 +77,11 @@ func (w *scanner) children(ctx context.Context, dir string, found *listing) []*Y
 	}
 	limited, cancel := context.WithTimeout(ctx, objectTimeout)
 	defer cancel()
-	children, err := w.c.server.List(limited, dir)
+	children, err := w.server.List(limited, dir)
 	if err == nil {
 		return children
 	}
-	found.interrupted = dir == w.c.names.root || ctx.Err() != nil
+	found.interrupted = dir == w.names.Root || ctx.Err() != nil
 	if found.interrupted || !ydb.Denied(err) {
 		found.failed = append(found.failed, err)
 	}

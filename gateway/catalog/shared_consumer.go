@@ -8,6 +8,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/gateway/catalog/internal/replica"
 	"sqsgate/internal/ydb"
 )
 
@@ -27,9 +28,9 @@ func (e *SharedConsumerError) Is(target error) bool { return target == ErrReject
 
 // noteLostOrder warns if the new queue e is a standard queue, although YDB's own SQS serves its topic t as a FIFO
 // queue. That service does not require the suffix .fifo. Only the gateway that records the queue calls it.
-func (c *Catalog) noteLostOrder(ctx context.Context, e *entry, t *Ydb_Topic.DescribeTopicResult) {
+func (c *creator) noteLostOrder(ctx context.Context, e *replica.Entry, t *Ydb_Topic.DescribeTopicResult) {
 	ordered := slices.IndexFunc(t.GetConsumers(), ydb.KeepsOrder)
-	if ordered < 0 || e.FIFO || e.sns != nil {
+	if ordered < 0 || e.FIFO || e.SNS != nil {
 		return
 	}
 	c.logger.LogAttrs(ctx, slog.LevelWarn, "a shared consumer of the topic keeps the order of messages, but the queue does not, because it is not a FIFO queue",

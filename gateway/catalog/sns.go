@@ -5,12 +5,16 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
-	"maps"
-	"slices"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"sqsgate/gateway/catalog/internal/keylock"
+	"sqsgate/gateway/catalog/internal/replica"
+	"sqsgate/gateway/catalog/internal/scheme"
+	"sqsgate/internal/clock"
 	snsentry "sqsgate/internal/sns/entry"
 )
 
@@ -20,21 +24,39 @@ const deletesAtOnce = 8
 // SNS gives access to the entries of SNS topics and subscriptions, which the Catalog's own lookups
 // and lists omit. Their names are those of package internal/sns/entry. Catalog.Update and
 // Catalog.SetTags accept them too. It exists for the server's own use.
-type SNS struct{ c *Catalog }
+type SNS struct {
+	log      *replica.Log
+	server   *scheme.Client
+	names    replica.Names
+	keys     *keylock.Mutex
+	quota    *quota
+	retainer *retainer
+	deleter  *deleter
+	verifier *verifier
+	creator  *creator
+	resolver *resolver
+	clock    *clock.Clock
+	logger   *slog.Logger
+
+	topicRetention time.Duration // Options.TopicRetention
+
+	changed *atomic.Pointer[func(q Queue, deleted bool)] // see Watch
+	running context.Context                              // ends when Catalog.Run returns
+}
 
 // SNS returns the entries of SNS topics and subscriptions.
-func (c *Catalog) SNS() SNS { return SNS{c} }
+func (c *Catalog) SNS() SNS { return c.sns }
 
 // Watch sets the function that takes the place of Options.OnChange for SNS topics and subscriptions. It is also called
 // when the conversion stage of a subscription changes. Watch returns a context that ends with Catalog.Run.
 func (s SNS) Watch(changed func(q Queue, deleted bool)) context.Context {
-	s.c.snsChanged.Store(&changed)
-	return s.c.running
+	s.changed.Store(&changed)
+	return s.running
 }
 
 // CatchUp waits until every change that any gateway has acknowledged is applied. Concurrent
 // callers share one request to the server.
-func (s SNS) CatchUp(ctx context.Context) error { return s.c.sharedCatchUp(ctx) }
+func (s SNS) CatchUp(ctx context.Context) error { return s.log.SharedCatchUp(ctx) }
 
 // Target returns the queue that a subscription delivers to, with the errors of Catalog.Get. It may add a missing
 // consumer despite RestrictLookups, because the subscriber was authorized to create the queue, and an SNS message for a
@@ -43,97 +65,77 @@ func (s SNS) Target(ctx context.Context, name string) (Queue, error) {
 	if snsentry.Is(name) {
 		return Queue{}, ErrNotFound
 	}
-	e, err := s.c.resolveOrAddConsumer(ctx, name, true)
+	e, err := s.resolver.resolveOrAddConsumer(ctx, name, true)
 	return e.Queue, err
 }
 
 // Get returns an entry. It asks the server only if the entry is unknown or incomplete.
 func (s SNS) Get(ctx context.Context, name string) (Queue, error) {
-	e, err := s.c.resolve(ctx, name)
+	e, err := s.resolver.resolve(ctx, name)
 	return e.Queue, err
 }
 
 // resolveSNS reads the catalog log to its end, and returns an SNS entry. It completes an unfinished creation.
-func (c *Catalog) resolveSNS(ctx context.Context, name string) (entry, error) {
-	if err := c.catchUp(ctx); err != nil {
-		return entry{}, err
+func (r *resolver) resolveSNS(ctx context.Context, name string) (replica.Entry, error) {
+	if err := r.log.CatchUp(ctx); err != nil {
+		return replica.Entry{}, err
 	}
-	switch e, ok := c.inMemory(name); {
+	switch e, ok := r.log.Entry(name); {
 	case !ok:
-		return entry{}, ErrNotFound
-	case e.bound:
+		return replica.Entry{}, ErrNotFound
+	case e.Bound:
 		return e, nil
 	default: // the gateway that is creating the entry has not finished
-		return c.provision(ctx, e)
+		return r.creator.provision(ctx, e)
 	}
 }
 
 // Look returns a fully created SNS topic or subscription from memory. For a subscription, start holds its first offset
 // in each partition, and must not be modified.
 func (s SNS) Look(name string) (q Queue, start map[int64]int64, ok bool) {
-	e, ok := s.c.inMemory(name)
-	if !ok || !e.bound || e.sns == nil {
+	e, ok := s.log.Entry(name)
+	if !ok || !e.Bound || e.SNS == nil {
 		return Queue{}, nil, false
 	}
-	return e.Queue, e.sns.Start, true
+	return e.Queue, e.SNS.Start, true
 }
 
 // Delivery returns a fully created subscription from memory, with its start offsets and conversion stage.
 func (s SNS) Delivery(name string) (q Queue, d snsentry.Delivery, ok bool) {
-	e, ok := s.c.inMemory(name)
-	if !ok || !e.bound || !e.isSubscription() {
+	e, ok := s.log.Entry(name)
+	if !ok || !e.Bound || !e.IsSubscription() {
 		return Queue{}, snsentry.Delivery{}, false
 	}
-	return e.Queue, e.sns.delivery(), true
+	return e.Queue, e.SNS.Delivery(), true
 }
 
 // Subscriptions iterates, in order, over the fully created subscriptions whose names have the prefix. Unlike List it
 // allocates nothing for them. It holds the catalog's lock, so the loop must not call the Catalog.
 func (s SNS) Subscriptions(prefix string) iter.Seq2[Queue, snsentry.Delivery] {
+	view := s.log.View
 	return func(yield func(Queue, snsentry.Delivery) bool) {
-		s.c.mu.RLock()
-		defer s.c.mu.RUnlock()
-		names := s.c.state.sns
-		first, _ := slices.BinarySearch(names, prefix)
-		for _, name := range names[first:] {
-			if !strings.HasPrefix(name, prefix) {
-				return
+		view.VisitSNS(prefix, func(e replica.Entry) bool {
+			if !e.Bound || !e.IsSubscription() {
+				return true
 			}
-			e := s.c.state.queues[name]
-			if e.bound && e.isSubscription() && !yield(e.Queue, e.sns.delivery()) {
-				return
-			}
-		}
+			return yield(e.Queue, e.SNS.Delivery())
+		})
 	}
 }
 
 // List returns the fully created SNS topics and subscriptions whose names have the prefix and sort after the given
 // name, in order and up to limit.
 func (s SNS) List(prefix, after string, limit int) []Queue {
-	s.c.mu.RLock()
-	defer s.c.mu.RUnlock()
-	var list []Queue
-	for len(list) < limit {
-		names := listSorted(s.c.state.sns, prefix, after, limit-len(list))
-		if len(names) == 0 {
-			break
-		}
-		for _, after = range names {
-			if e := s.c.state.queues[after]; e.bound {
-				list = append(list, e.Queue)
-			}
-		}
-	}
-	return list
+	return s.log.SNSEntries(prefix, after, limit)
 }
 
 // Check verifies on the server that the entry's topic and consumer still exist, like Catalog.Check.
 func (s SNS) Check(ctx context.Context, name string) error {
-	e, err := s.c.resolve(ctx, name)
+	e, err := s.resolver.resolve(ctx, name)
 	if err != nil {
 		return err
 	}
-	alive, err := s.c.verify(ctx, e)
+	alive, err := s.verifier.verify(ctx, e)
 	if err == nil && !alive {
 		err = ErrNotFound
 	}
@@ -143,9 +145,9 @@ func (s SNS) Check(ctx context.Context, name string) error {
 // DeleteIncarnation deletes the subscription q. It returns ErrNotFound if q has been deleted, even if another
 // subscription has its name.
 func (s SNS) DeleteIncarnation(ctx context.Context, q Queue) error {
-	e, err := s.c.confirmIncarnation(ctx, entry{Queue: q})
+	e, err := s.log.ConfirmIncarnation(ctx, replica.Entry{Queue: q})
 	if err == nil {
-		_, err = s.c.delete(ctx, e)
+		_, err = s.deleter.delete(ctx, e)
 	}
 	return err
 }
@@ -153,26 +155,27 @@ func (s SNS) DeleteIncarnation(ctx context.Context, q Queue) error {
 // Delete deletes an SNS topic or subscription, with the errors of Catalog.Delete. The record that deletes a topic
 // deletes its subscriptions too. If ctx ends early, the periodic scan removes their remaining consumers and journals.
 func (s SNS) Delete(ctx context.Context, name string) error {
-	c := s.c
-	if _, err := c.Delete(ctx, name); err != nil {
+	e, err := s.resolver.catchUpAndResolve(ctx, name)
+	if err != nil {
+		return err
+	}
+	if _, err := s.deleter.deleteResolved(ctx, e, s.deleter.keepsTopic); err != nil {
 		return err
 	}
 	topic, queue := snsentry.Split(name)
 	if queue != "" {
 		return nil
 	}
-	c.mu.RLock()
-	deleting := slices.Collect(maps.Values(c.state.deleting))
-	c.mu.RUnlock()
+	deleting := s.log.Deletions()
 	var cleanup errgroup.Group
 	cleanup.SetLimit(deletesAtOnce)
 	for i := range deleting {
 		if strings.HasPrefix(deleting[i].Name, snsentry.SubscriptionsOf(topic)) {
-			cleanup.Go(func() error { return c.finishDelete(ctx, deleting[i], false) })
+			cleanup.Go(func() error { return s.deleter.finishDelete(ctx, deleting[i], false) })
 		}
 	}
 	if err := cleanup.Wait(); err != nil {
-		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot remove the subscriptions of a deleted SNS topic; will retry",
+		s.logger.LogAttrs(ctx, slog.LevelWarn, "cannot remove the subscriptions of a deleted SNS topic; will retry",
 			slog.String("sns_topic", topic), slog.Any("error", err))
 	}
 	return nil
@@ -181,4 +184,19 @@ func (s SNS) Delete(ctx context.Context, name string) error {
 // errNoTopic is the error for an entry that needs an existing topic and does not find it.
 func errNoTopic(topic string) error {
 	return fmt.Errorf("%w: the YDB topic %s does not exist", ErrRejected, topic)
+}
+
+// SameQueue reports whether two names are spellings of one queue, which need not exist.
+func (s SNS) SameQueue(a, b string) bool {
+	suffix := "@" + s.names.Consumer
+	return strings.TrimSuffix(a, suffix) == strings.TrimSuffix(b, suffix)
+}
+
+// HasQueue is [Catalog.Has] for any spelling of a queue's name. It does not ask the server.
+func (s SNS) HasQueue(name string) bool {
+	if s.log.Has(name) {
+		return true
+	}
+	canonical, _, _, err := s.names.Parse(name)
+	return err == nil && s.log.Has(canonical)
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/gateway/catalog/internal/replica"
+	"sqsgate/gateway/catalog/internal/scheme"
 	"sqsgate/internal/retry"
 )
 
@@ -47,25 +49,34 @@ type thresholdPause struct {
 	failures int
 }
 
+// splitThresholds lowers the split thresholds of throttled FIFO topics.
+type splitThresholds struct {
+	log    *replica.Log
+	server *scheme.Client
+	logger *slog.Logger
+
+	heldBack chan heldBack
+}
+
 // HeldBack tells the catalog that the message rate limit throttles a partition of a FIFO topic, which therefore accepts
 // only bytesPerSecond. topic is an absolute path. The catalog then lowers the topic's split threshold in the
 // background. HeldBack does not block.
 func (c *Catalog) HeldBack(topic string, bytesPerSecond int64) {
 	select {
-	case c.heldBack <- heldBack{topic, bytesPerSecond}:
+	case c.thresholds.heldBack <- heldBack{topic, bytesPerSecond}:
 	default:
 	}
 }
 
-// lowerThresholds lowers the split thresholds of the topics that were reported to HeldBack, until ctx ends.
-func (c *Catalog) lowerThresholds(ctx context.Context) {
+// run lowers the split thresholds of the topics that were reported to HeldBack, until ctx ends.
+func (s *splitThresholds) run(ctx context.Context) {
 	backoff := retry.Backoff{First: firstThresholdPause, Last: lastThresholdPause}
 	pauses := make(map[string]thresholdPause)
 
 	for {
 		var report heldBack
 		select {
-		case report = <-c.heldBack:
+		case report = <-s.heldBack:
 		case <-ctx.Done():
 			return
 		}
@@ -77,20 +88,20 @@ func (c *Catalog) lowerThresholds(ctx context.Context) {
 		}
 
 		failures := 0
-		if err := c.lowerThreshold(ctx, report); err != nil && ctx.Err() == nil {
+		if err := s.lower(ctx, report); err != nil && ctx.Err() == nil {
 			failures = pause.failures + 1
-			c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot lower the split threshold of a topic that is at its message rate",
+			s.logger.LogAttrs(ctx, slog.LevelWarn, "cannot lower the split threshold of a topic that is at its message rate",
 				slog.String("topic", report.topic), slog.Any("error", err))
 		}
 		pauses[report.topic] = thresholdPause{until: time.Now().Add(backoff.Whole(failures)), failures: failures}
 	}
 }
 
-// lowerThreshold alters the reported topic if the gateway manages its split threshold and a lower threshold would
+// lower alters the reported topic if the gateway manages its split threshold and a lower threshold would
 // cause a split.
-func (c *Catalog) lowerThreshold(ctx context.Context, report heldBack) error {
-	entries := c.entriesOn(report.topic)
-	i := slices.IndexFunc(entries, func(e entry) bool { return e.bound && mayHaveCreatedTopic(&e.Queue) })
+func (s *splitThresholds) lower(ctx context.Context, report heldBack) error {
+	entries := s.log.EntriesOn(report.topic)
+	i := slices.IndexFunc(entries, func(e replica.Entry) bool { return e.Bound && mayHaveCreatedTopic(&e.Queue) })
 	if i < 0 {
 		return nil
 	}
@@ -100,7 +111,7 @@ func (c *Catalog) lowerThreshold(ctx context.Context, report heldBack) error {
 	defer cancel()
 
 	var percent int32
-	err := c.server.Change(ctx, q.Topic, func(t *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
+	err := s.server.Change(ctx, q.Topic, func(t *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
 		if err := checkTopic(q, t); err != nil {
 			return nil, err
 		}
@@ -113,7 +124,7 @@ func (c *Catalog) lowerThreshold(ctx context.Context, report heldBack) error {
 	})
 
 	if err == nil && percent > 0 {
-		c.logger.LogAttrs(ctx, slog.LevelInfo, "lowered the split threshold of a topic that is at its message rate",
+		s.logger.LogAttrs(ctx, slog.LevelInfo, "lowered the split threshold of a topic that is at its message rate",
 			slog.String("topic", q.Topic), slog.Int("up_utilization_percent", int(percent)))
 	}
 	return err

@@ -22,9 +22,7 @@ func (c *Catalog) Target(number uint64, sourceARN string) (consumer.Destination,
 			name = parts[fields-1]
 		}
 	} else {
-		c.mu.RLock()
-		name = c.state.targets[number]
-		c.mu.RUnlock()
+		name = c.TargetName(number)
 	}
 	if name == "" {
 		return consumer.Destination{}, false

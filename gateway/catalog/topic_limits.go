@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsgate/gateway/catalog/internal/replica"
 	"sqsgate/internal/ydb"
 )
 
@@ -31,7 +32,7 @@ func (e *TopicLimitError) Unwrap() error { return e.Err }
 
 // explainRejection returns a *TopicLimitError if err rejects a request for the topic of e whose retention
 // period or write speed exceeds YDB's limit, and otherwise err. A value that was not requested is 0.
-func explainRejection(err error, e *entry, retention time.Duration, writeSpeed int64) error {
+func explainRejection(err error, e *replica.Entry, retention time.Duration, writeSpeed int64) error {
 	if !ydb.SettingsRefused(err) {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog/internal/replica"
 	"sqsgate/internal/ydb"
 )
 
@@ -27,8 +28,6 @@ const (
 )
 
 const (
-	defaultRetention     = 4 * 24 * time.Hour // the default of SQS
-	defaultMinPartitions = 1
 	defaultMaxPartitions = 10
 	defaultWriteSpeed    = 1 << 20
 	// defaultMaxPerShard is the default maximum of partitions per shard. It applies if the total exceeds
@@ -85,10 +84,10 @@ func settingsOf(attributes map[string]string, topicRetention time.Duration) (set
 	shards := number(attrShards, 1)
 	s := settings{
 		shards:         shards,
-		minPartitions:  number(attrMinPartitions, shards*defaultMinPartitions),
+		minPartitions:  number(attrMinPartitions, shards*replica.DefaultMinPartitions),
 		writeSpeed:     number(attrWriteSpeed, defaultWriteSpeed),
 		topicRetention: seconds(attrTopicRetention, topicRetention),
-		availability:   seconds(attrRetention, defaultRetention) + availabilityMargin,
+		availability:   seconds(attrRetention, replica.DefaultRetention) + availabilityMargin,
 	}
 	_, s.speedAsked = attributes[attrWriteSpeed]
 	_, s.retentionAsked = attributes[attrRetention]

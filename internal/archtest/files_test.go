@@ -2,8 +2,14 @@ package archtest
 
 import (
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"maps"
 	"path"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -22,10 +28,9 @@ const maxFiles = 100
 
 // largeFolders may exceed maxFiles, for the given reasons.
 var largeFolders = map[string]string{
-	"consumer":        "its parts and its simulation share the private state of the partition loop, which a split would export",
-	"topicd":          "each call of the Topic API has a file, and the calls and their tests share the server's private state",
-	"gateway/catalog": "its operations are methods of the released type Catalog, so they must stay in its package",
-	"e2e":             "its tests share the built binary and the fixtures that start each kind of deployment",
+	"consumer": "its parts and its simulation share the private state of the partition loop, which a split would export",
+	"topicd":   "each call of the Topic API has a file, and the calls and their tests share the server's private state",
+	"e2e":      "its tests share the built binary and the fixtures that start each kind of deployment",
 }
 
 func TestFolderSize(t *testing.T) {
@@ -69,6 +74,52 @@ func sizeBreaches(files map[string]int, exceptions map[string]string) (found []s
 
 	slices.Sort(found)
 	return found
+}
+
+// maxMethods limits the methods that are declared on one type of the catalog. Each client of its log is a type of its own.
+const maxMethods = 100
+
+func TestCatalogTypeSize(t *testing.T) {
+	for name, n := range countMethods(t, goFiles(t, thisModule)) {
+		folder := strings.TrimSuffix(name, path.Ext(name))
+		if within(folder, "gateway/catalog") && n > maxMethods {
+			t.Errorf("%s has %d methods, more than %d; move a subject into a type of its own", name, n, maxMethods)
+		}
+	}
+}
+
+func TestMethodsAreCountedAcrossFiles(t *testing.T) {
+	got := countMethods(t, []goFile{
+		{path: "a/one.go", raw: []byte("package a; func (t *T) a() {}; func (T) b() {}; func f() {}")},
+		{path: "a/other.go", raw: []byte("package a; func (t T) c() {}; func (g *G[K, V]) a() {}")},
+		{path: "a/one_test.go", raw: []byte("package a; func (t T) d() {}")},
+		{path: "b/one.go", raw: []byte("package b; func (t T) a() {}")},
+	})
+	if want := map[string]int{"a.T": 3, "a.G": 1, "b.T": 1}; !maps.Equal(got, want) {
+		t.Errorf("counted %v, want %v", got, want)
+	}
+}
+
+// countMethods counts the methods outside tests, by "folder.Type".
+func countMethods(t *testing.T, files []goFile) map[string]int {
+	t.Helper()
+	methods := map[string]int{}
+	for _, f := range files {
+		if strings.HasSuffix(f.path, "_test.go") {
+			continue
+		}
+		parsed, err := parser.ParseFile(token.NewFileSet(), f.path, f.raw, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, decl := range parsed.Decls {
+			if method, ok := decl.(*ast.FuncDecl); ok && method.Recv != nil {
+				receiver, _, _ := strings.Cut(types.ExprString(method.Recv.List[0].Type), "[")
+				methods[path.Dir(f.path)+"."+strings.TrimPrefix(receiver, "*")]++
+			}
+		}
+	}
+	return methods
 }
 
 func TestEveryPackageHasDoc(t *testing.T) {

@@ -55,3 +55,6 @@ func Within(p, dir string) bool {
 	rest, ok := strings.CutPrefix(p, dir)
 	return ok && (rest == "" || rest[0] == '/')
 }
+
+// IsHidden reports whether an entry of a directory belongs to YDB itself.
+func IsHidden(name string) bool { return strings.HasPrefix(name, ".") }

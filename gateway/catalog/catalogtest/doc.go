@@ -1,0 +1,2 @@
+// Package catalogtest provides a catalog for tests that need no topic server.
+package catalogtest
