@@ -47,7 +47,7 @@ func (t *topic) awaitAdded(ctx context.Context) error {
 	t.checkAhead()
 
 	if t.groupsMoved.Load() && t.groupsMoved.Swap(false) && t.pool.opts.GroupsMoved != nil {
-		t.pool.opts.GroupsMoved.Notify(ctx, t.path, len(t.known().All()))
+		t.pool.opts.GroupsMoved(ctx, t.path, len(t.known().All()))
 	}
 	return nil
 }

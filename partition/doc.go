@@ -25,7 +25,7 @@
 // YDB splits a partition whose write throughput exceeds a threshold, but only if it has several
 // producers. So a writer uses a single producer if the partition should not split (producer_count.go).
 // With small messages, a partition can hit its limit on messages per second while it is still below the
-// threshold. Such a partition is reported to the [Scaler] (pressure.go). See ADR 54.
+// threshold. Such a partition is reported to Options.HeldBack (pressure.go). See ADR 54.
 //
 // # Order
 //

@@ -14,14 +14,6 @@ import (
 
 const defaultFIFORate = 1000
 
-// Scaler makes a topic split. It is an interface and not a function, so that Options stays comparable.
-type Scaler interface {
-	// HeldBack is called repeatedly while a FIFO partition is at its limit of messages per second and a
-	// split would help. It gets the bytes per second that the partition accepts, with metadata. It must
-	// neither block nor call the Pool.
-	HeldBack(path string, bytesPerSecond int64)
-}
-
 // Options configures a Pool. Only Topics is required.
 type Options struct {
 	// Topics is the topic service of a YDB cluster or of the in-process server.
@@ -62,14 +54,14 @@ type Options struct {
 	// ThrottleWait is how long a message may wait for the FIFO rate limit. The default is 200 ms.
 	// A negative value disables waiting.
 	ThrottleWait time.Duration
-	// Scaler, if set, is told about the FIFO partitions that need a split.
-	Scaler Scaler
-	// GroupsMoved, if set, is notified when partitions were added to a topic without autopartitioning. That
+	// HeldBack, if set, is called repeatedly while a FIFO partition is at its limit of messages per second and a
+	// split would help. It gets the bytes per second that the partition accepts, with metadata. It must
+	// neither block nor call the Pool.
+	HeldBack func(path string, bytesPerSecond int64)
+	// GroupsMoved, if set, is called when partitions were added to a topic without autopartitioning. That
 	// remaps message groups. The first FIFO send, or Lanes write with a group, that uses the new partitions
-	// waits until Notify returns. partitions is the new total.
-	GroupsMoved interface {
-		Notify(ctx context.Context, path string, partitions int)
-	}
+	// waits until it returns. partitions is the new total.
+	GroupsMoved func(ctx context.Context, path string, partitions int)
 	// Logger receives the log messages. nil discards them.
 	Logger *slog.Logger
 	// Metrics records the pool's measurements. nil discards them.

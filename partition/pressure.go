@@ -4,12 +4,12 @@ import "time"
 
 const (
 	// Send delays that are at most unbrokenGap apart count as continuous throttling. Pool.LastDelayed
-	// reports it once it has lasted sustainedSpan, and the Scaler is told after unbrokenSpan. Splits cannot
+	// reports it once it has lasted sustainedSpan, and Options.HeldBack is called after unbrokenSpan. Splits cannot
 	// be undone, so a shorter burst must not cause one.
 	unbrokenGap   = 2 * time.Second
 	sustainedSpan = 3 * time.Second
 	unbrokenSpan  = 10 * time.Second
-	// Send delays that are at most recurringGap apart count as recurring throttling, which the Scaler is told about
+	// Send delays that are at most recurringGap apart count as recurring throttling, which Options.HeldBack is told about
 	// after recurringSpan. That covers senders that work in bursts, or that slow down after each rejection.
 	recurringGap  = 30 * time.Second
 	recurringSpan = 30 * time.Second

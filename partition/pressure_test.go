@@ -90,7 +90,7 @@ func TestServersMessageRateHoldsAPartitionBack(t *testing.T) {
 		testcheck.Must(t, ydb.Operation(response.GetOperation(), err, nil))
 
 		var reports heldBackReports
-		p, err := New(Options{Topics: topics, Scaler: &reports})
+		p, err := New(Options{Topics: topics, HeldBack: reports.HeldBack})
 		testcheck.Must(t, err)
 		defer closePool(t, p)
 

@@ -21,15 +21,7 @@ const (
 // The zero value is ready.
 type failures struct {
 	mu     sync.Mutex
-	byPath *map[string]failure // a pointer, so that the exported Topics stays comparable
-}
-
-// entries returns the failures by topic path. The caller holds mu.
-func (f *failures) entries() map[string]failure {
-	if f.byPath == nil {
-		f.byPath = &map[string]failure{}
-	}
-	return *f.byPath
+	byPath map[string]failure // by topic path
 }
 
 type failure struct {
@@ -42,7 +34,7 @@ type failure struct {
 func (f *failures) recent(topic string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if last := f.entries()[topic]; time.Now().Before(last.until) {
+	if last := f.byPath[topic]; time.Now().Before(last.until) {
 		return last.err
 	}
 	return nil
@@ -60,15 +52,17 @@ func (f *failures) record(topic string, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := time.Now()
-	byPath := f.entries()
-	if now.Before(byPath[topic].until) {
+	if f.byPath == nil {
+		f.byPath = make(map[string]failure)
+	}
+	if now.Before(f.byPath[topic].until) {
 		return // a repetition of the recorded error
 	}
-	maps.DeleteFunc(byPath, func(_ string, old failure) bool { return now.Sub(old.until) > lastFailureBackoff })
-	last, known := byPath[topic]
-	if !known && len(byPath) >= maxFailures {
+	maps.DeleteFunc(f.byPath, func(_ string, old failure) bool { return now.Sub(old.until) > lastFailureBackoff })
+	last, known := f.byPath[topic]
+	if !known && len(f.byPath) >= maxFailures {
 		return
 	}
 	pause := retry.Backoff{First: firstFailureBackoff, Last: lastFailureBackoff}.Whole(last.count)
-	byPath[topic] = failure{err: err, count: last.count + 1, until: now.Add(pause)}
+	f.byPath[topic] = failure{err: err, count: last.count + 1, until: now.Add(pause)}
 }

@@ -81,7 +81,7 @@ func (s *Store) check(acked uint64, recovered []string) error {
 	if err := s.verifyPartitions(); err != nil || s.opts.Check == nil {
 		return err
 	}
-	return s.opts.Check.CheckStore(s)
+	return s.opts.Check(s)
 }
 
 // checkEmpty accepts a store without a version only if it is empty, as after a crash during its creation.

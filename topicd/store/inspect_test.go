@@ -216,7 +216,7 @@ func TestOtherRejectionsChangeNothing(t *testing.T) {
 			return edit(t, func(s *Store) error { return s.db.Delete(messageKey(7, 0, 3199), nil) })
 		},
 		"the caller objects": func(t *testing.T) Options {
-			return Options{Dir: copyStore(t, healthy), Check: CheckFunc(func(*Store) error { return errors.New("the caller objects") })}
+			return Options{Dir: copyStore(t, healthy), Check: func(*Store) error { return errors.New("the caller objects") }}
 		},
 		ErrLocked.Error(): func(t *testing.T) Options {
 			o := Options{Dir: t.TempDir()}
@@ -249,13 +249,13 @@ func TestVerifyOnlyReads(t *testing.T) {
 	t.Run("writable directory", func(t *testing.T) { verified(t, Options{Dir: dir}) })
 	t.Run("no lock file", func(t *testing.T) { verified(t, Options{Dir: copyStore(t, dir)}) })
 	t.Run("during another Verify", func(t *testing.T) {
-		verified(t, Options{Dir: dir, Check: CheckFunc(func(*Store) error {
+		verified(t, Options{Dir: dir, Check: func(*Store) error {
 			if _, err := Open(Options{Dir: dir}); !errors.Is(err, ErrLocked) {
 				t.Errorf("Open during Verify: %v, want ErrLocked", err)
 			}
 			_, err := Verify(t.Context(), Options{Dir: dir})
 			return err
-		})})
+		}})
 	})
 	// Permissions do not bind root, so this case has a file system that rejects every write.
 	t.Run("read-only file system", func(t *testing.T) {

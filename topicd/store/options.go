@@ -42,7 +42,7 @@ type Options struct {
 
 	// Check lets the caller reject an existing store before anything is written to it. It runs after
 	// the store's own checks and may only call methods that read. Open and Verify return its error.
-	Check Checker
+	Check func(*Store) error
 
 	Logger     *slog.Logger          // nil = discard
 	Registerer prometheus.Registerer // nil = metrics are kept but not exported
@@ -83,12 +83,3 @@ func (o Options) validate() error {
 	}
 	return nil
 }
-
-// Checker checks the contents of a store. It is an interface so that Options stays comparable.
-type Checker interface{ CheckStore(*Store) error }
-
-// CheckFunc is a function that is a Checker.
-type CheckFunc func(*Store) error
-
-// CheckStore calls f.
-func (f CheckFunc) CheckStore(s *Store) error { return f(s) }
