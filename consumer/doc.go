@@ -40,8 +40,8 @@ package consumer
 // # Ownership
 //
 // The process that owns a queue serves all its unfinished partitions, each with an owner (owner.go). Options.Home says
-// which process that is, and fencing the journal keeps former owners from writing. Without a Home, as with the
-// embedded server, a process serves every queue whose YDB consumer has no other reader (ownership.go).
+// which process that is, and fencing the journal keeps former owners from writing. If the Home is not coordinated, as
+// with the embedded server, a process serves every queue whose YDB consumer has no other reader (ownership.go).
 //
 // # Layers
 //

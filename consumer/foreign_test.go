@@ -56,7 +56,7 @@ func TestExternalCommitForward(t *testing.T) {
 				t.Fatalf("received %v", offsets(got))
 			}
 			s.commit(t, 0, 5)
-			if s.options.Home != nil {
+			if s.options.Home.Coordinated() {
 				s.restart()
 				q = s.c.Queue(spec(fifo))
 			}

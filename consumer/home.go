@@ -58,7 +58,7 @@ func (c *Consumer) handOff(key queueKey) {
 	c.endDrop(key, done)
 }
 
-func (c *Consumer) here(spec *Spec) bool { return c.opts.Home == nil || c.opts.Home.Here(spec.Key()) }
+func (c *Consumer) here(spec *Spec) bool { return c.opts.Home.Here(spec.Key()) }
 
 // watchHome closes the queues that other gateways come to own, until the Consumer is closed.
 func (c *Consumer) watchHome() {

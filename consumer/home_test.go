@@ -60,6 +60,8 @@ func (p *gatewayHome) Here(string) bool {
 	return p.w.home == p.name
 }
 
+func (p *gatewayHome) Coordinated() bool { return true }
+
 func (p *gatewayHome) Mandate(queue string) bool {
 	here := p.Here(queue)
 	p.w.mu.Lock()

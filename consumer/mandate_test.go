@@ -36,8 +36,8 @@ func TestMandate(t *testing.T) {
 		if err := m.awaitOwnership(t.Context()); !errors.Is(err, ErrMoved) {
 			t.Errorf("await returns %v where another gateway is the home", err)
 		}
-		if err := (&ownership{home: soleHome{}}).awaitOwnership(ctx); err != nil {
-			t.Errorf("awaitOwnership returns %v without a Home", err)
+		if err := (&ownership{home: new(delayedHome)}).awaitOwnership(ctx); err != nil {
+			t.Errorf("awaitOwnership returns %v although it has always had a mandate", err)
 		}
 	})
 }

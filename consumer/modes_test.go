@@ -10,19 +10,19 @@ import (
 	"sqsgate/internal/testsize"
 )
 
-// mode says whether the consumer has a Home. It decides when commit sessions are open, and how two consumers
+// mode says whether the consumer's Home is coordinated. It decides when commit sessions are open, and how two consumers
 // agree on an owner.
 type mode string
 
 const (
-	soleMode mode = "sole" // no Home, as with the embedded server
+	soleMode mode = "sole" // no coordination, as with the embedded server
 	homeMode mode = "home" // a Home assigns queues, as with a YDB cluster
 )
 
 // apply sets the mode in the options of a consumer that is the only gateway.
 func (m mode) apply(o *consumer.Options) {
 	if m == homeMode {
-		o.Home = soleHome{}
+		o.Home = soleHome{coordinated: true}
 	}
 }
 
@@ -46,8 +46,9 @@ func inEachMode(t *testing.T, test func(*testing.T, mode)) {
 }
 
 // soleHome is the Home of a gateway that owns every queue.
-type soleHome struct{}
+type soleHome struct{ coordinated bool }
 
+func (h soleHome) Coordinated() bool             { return h.coordinated }
 func (soleHome) Here(string) bool                { return true }
 func (soleHome) Mandate(string) bool             { return true }
 func (soleHome) HandOff(context.Context, string) {}

@@ -15,19 +15,22 @@ import (
 const (
 	// ownershipRetry is the polling interval while the ownership lease is missing.
 	ownershipRetry = 20 * time.Millisecond
-	// homeReader is the prefix of the YDB reader name if Options.Home is set.
+	// homeReader is the prefix of the YDB reader name if the Home is coordinated.
 	homeReader = "home/"
-	// soleReader is the prefix of the YDB reader name if Options.Home is nil.
+	// soleReader is the prefix of the YDB reader name otherwise.
 	soleReader = "sole/"
 )
 
-// errStandby means that another process serves the queue. It occurs only if neither process has an Options.Home to
-// assign the queues.
+// errStandby means that another process serves the queue. It occurs only if neither process has a coordinated Home.
 var errStandby = errors.New("another process serves the queue")
 
 // Home tells which queues this process owns. Queues are named by Spec.Key. Except for HandOff, its
 // methods are called with locks held and must not block.
 type Home interface {
+	// Coordinated reports whether the processes agree on who owns each queue. If not, as with the embedded server, Here
+	// and Mandate are always true, and the process stands by while the read session of another one shows that it serves a queue.
+	// The result never changes.
+	Coordinated() bool
 	// Here reports whether this process owns the queue in its current view.
 	Here(queue string) bool
 	// Mandate reports whether this process holds an ownership lease: its view of the membership is recent enough to fence
@@ -48,18 +51,10 @@ type ownership struct {
 	readerName string // of the queue's commit sessions
 }
 
-// soleHome stands in for a nil Options.Home, and owns every queue.
-type soleHome struct{}
-
-func (soleHome) Here(string) bool                { return true }
-func (soleHome) Mandate(string) bool             { return true }
-func (soleHome) HandOff(context.Context, string) {}
-func (soleHome) Changed() <-chan struct{}        { return nil }
-
-// newReaderName returns the name that identifies this process in YDB read sessions. Without Options.Home, it has a
+// newReaderName returns the name that identifies this process in YDB read sessions. Without coordination, it has a
 // random suffix, because two processes may have the same address.
 func newReaderName(opts *Options) string {
-	if opts.Home != nil {
+	if opts.Home.Coordinated() {
 		return homeReader + opts.Address
 	}
 	return soleReader + opts.Address + "#" + rand.Text()[:8]
@@ -75,11 +70,11 @@ func readerAddress(name string) string {
 }
 
 // holdsSession reports whether the session for offset commits stays open for as long as the queue is open. Without
-// Options.Home, other processes can tell only from that session that the queue is served.
+// coordination, other processes can tell only from that session that the queue is served.
 func (m *ownership) holdsSession() bool { return strings.HasPrefix(m.readerName, soleReader) }
 
-// checkReaders fails if another reader uses the queue's YDB consumer, and so may be delivering its messages. Gateways with
-// an Options.Home ignore each other's sessions, because a former owner's session may outlast its ownership.
+// checkReaders fails if another reader uses the queue's YDB consumer, and so may be delivering its messages. Coordinated
+// gateways ignore each other's sessions, because a former owner's session may outlast its ownership.
 func (m *ownership) checkReaders(partitions topology.Map) error {
 	if err := m.checkStandby(partitions); err != nil {
 		return err
@@ -93,8 +88,7 @@ func (m *ownership) checkReaders(partitions topology.Map) error {
 	return nil
 }
 
-// checkStandby returns errStandby if another process serves the queue, and neither process has an Options.Home to assign
-// the queues.
+// checkStandby returns errStandby if another process serves the queue, and neither process has a coordinated Home.
 func (m *ownership) checkStandby(partitions topology.Map) error {
 	if !m.holdsSession() {
 		return nil

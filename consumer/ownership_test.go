@@ -36,7 +36,7 @@ func TestQueueOfAProcessWithoutHomeIsRejected(t *testing.T) {
 			s.want(s.c.Queue(of), "once")
 			testcheck.Elapse(5 * time.Minute)
 			s.options.StateRoot = "other"
-			s.options.Home = soleHome{}
+			s.options.Home = soleHome{coordinated: true}
 			other := s.another("other")
 			defer s.closeConsumer(other)
 			wantUnavailable(t, other.Queue(of), `reader "sole/first#`)

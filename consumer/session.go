@@ -176,7 +176,7 @@ func (s *session) ownerChanged()     { s.assignment.ownerChanged() }
 func (s *session) rejection() error  { return s.assignment.rejection() }
 func (s *session) abort(cause error) { s.end(cause) }
 
-// mayRetry reports whether a failed partition may be reopened. Without Options.Home, it first refreshes the topology,
+// mayRetry reports whether a failed partition may be reopened. Without a coordinated Home, it first refreshes the topology,
 // which ends the session if another process has taken the queue over. Reopening would fence that process.
 func (s *session) mayRetry(ctx context.Context) bool {
 	if s.ownership.holdsSession() {

@@ -21,6 +21,7 @@ func (h clusterHome) Here(queue string) bool {
 	return here
 }
 
+func (h clusterHome) Coordinated() bool               { return true }
 func (h clusterHome) Mandate(queue string) bool       { return h.c.Mandate(queue) }
 func (h clusterHome) HandOff(context.Context, string) {}
 func (h clusterHome) Changed() <-chan struct{}        { return h.c.Changed() }
@@ -28,7 +29,7 @@ func (h clusterHome) Changed() <-chan struct{}        { return h.c.Changed() }
 // join adds a gateway to the gateway cluster, if the plan uses cluster mode.
 func (w *world) join(g *gateway) consumer.Home {
 	if !w.plan.homes {
-		return nil
+		return soleHome{}
 	}
 	var err error
 	g.cluster, err = cluster.Start(cluster.Options{

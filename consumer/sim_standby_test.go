@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Without a Home, one gateway serves a queue and the others stand by. Clients find that gateway as they
+// Without coordination, one gateway serves a queue and the others stand by. Clients find that gateway as they
 // would through a load balancer: they keep to the one that last responded, and try another after a failure.
 
 // failover is the hit of a receive that succeeded at another gateway after it had failed.

@@ -45,7 +45,7 @@ type stack struct {
 	generations *generationStore // of the FIFO queue
 }
 
-// bubble runs test with and without a Home, in virtual time, with a stack whose topic has some
+// bubble runs test with and without a coordinated Home, in virtual time, with a stack whose topic has some
 // partitions. Everything is closed at the end.
 func bubble(t *testing.T, partitions int64, test func(t *testing.T, s *stack), change ...func(*consumer.Options)) {
 	t.Helper()
@@ -103,7 +103,7 @@ func openWith(t testing.TB, options topicd.Options, change ...func(*consumer.Opt
 	server := testserver.Start(t, options)
 	s := &stack{t: t, fs: options.FS, profile: options.Profile, server: server, control: server.Control, conn: server.Conn}
 	s.generations = new(generationStore)
-	s.options = consumer.Options{Topics: s.conn.Topics(), Scheme: s.conn.Scheme(), Database: "/local", StateRoot: "sqsgate"}
+	s.options = consumer.Options{Topics: s.conn.Topics(), Scheme: s.conn.Scheme(), Database: "/local", StateRoot: "sqsgate", Home: soleHome{}}
 	s.options.ReadQuota = options.Profile == topicd.ProfileCloud
 	s.options.Writers = s.newPool()
 	for _, c := range change {

@@ -3,6 +3,7 @@
 // through package peers.
 //
 // Create a [Homes] with [New], pass each [Request] to [Homes.Do], and call [Homes.Close] at the end.
+// The embedded server, which no other gateway can share, has the Homes that [Single] returns.
 //
 // While a queue has no owner, is changing owners or is unreachable, Do retries with backoff until
 // its context ends. The caller decides which errors are retryable.

@@ -112,7 +112,7 @@ func (b *Broker) dispatch(ctx context.Context, q *Queue, op *operation) outcome 
 		return op.failed(err)
 	}
 
-	if b.Homes == nil {
+	if !b.Homes.Coordinated() { // the owner cannot change, so there is nothing to route or to retry
 		return b.perform(ctx, q, op)
 	}
 	return b.dispatchToOwner(ctx, q, op)

@@ -218,9 +218,6 @@ func (b *Broker) OtherOwners(q *catalog.Queue) (names []string) {
 // Owns reports whether this gateway owns a queue or its first shard. A gateway that is cut off from the others
 // owns no queue, because the others may have taken over.
 func (b *Broker) Owns(q *catalog.Queue) bool {
-	if b.Homes == nil {
-		return true
-	}
 	key := new(identity(q)).Key()
 	return b.Homes.Here(key) && b.Homes.Mandate(key)
 }

@@ -55,7 +55,7 @@ type poll struct {
 // receive runs one receive at the gateways that own the queue or its shards.
 func (b *Broker) receive(ctx context.Context, q *Queue, r consumer.ReceiveRequest) (o outcome) {
 	if q.sharding == nil {
-		if r.Wait <= 0 && r.Gone != nil && b.Homes != nil && !b.Homes.Here(q.key) {
+		if r.Wait <= 0 && r.Gone != nil && !b.Homes.Here(q.key) {
 			defer b.reportDeparture(q, r.Gone())()
 		}
 		return b.dispatch(ctx, q, &operation{kind: opReceive, receive: r, longPoll: r.Wait > 0})

@@ -112,6 +112,6 @@ func (s *Service) owned() []catalog.Queue {
 		if !ok {
 			return true
 		}
-		return s.opts.Homes != nil && !s.opts.Homes.Here(new(specOf(&topic, consumer.Settings{})).Key())
+		return !s.opts.Homes.Here(new(specOf(&topic, consumer.Settings{})).Key())
 	})
 }

@@ -45,7 +45,7 @@ func (s *Service) reviewOwnConsumers() {
 		r := before[q.Incarnation]
 		g := gatesBefore[q.Incarnation]
 
-		if s.opts.Homes != nil && !s.opts.Homes.Here(spec.Key()) {
+		if !s.opts.Homes.Here(spec.Key()) {
 			if r != nil && s.opts.Consumer.Open(spec) {
 				// The subscription is moving to another gateway. Keep its state, because its consumer continues if it moves back in time.
 				open[q.Incarnation] = r

@@ -161,9 +161,6 @@ func (s *Service) statuses(ctx context.Context, subs []catalog.Queue, report fun
 
 // owner returns the gateway that serves an SNS topic or subscription, in cluster mode.
 func (s *Service) owner(q *catalog.Queue) string {
-	if s.opts.Homes == nil {
-		return ""
-	}
 	return s.opts.Homes.Home(new(specOf(q, consumer.Settings{})).Key())
 }
 

@@ -74,7 +74,7 @@ func (s *Service) run() {
 	ticker := time.NewTicker(reviewInterval)
 	defer ticker.Stop()
 
-	owners := s.ownersChanged()
+	owners := s.opts.Homes.Changed()
 	for s.lifetime.Err() == nil {
 		if names, all := s.due.take(); all {
 			s.reviewAll()
@@ -89,21 +89,13 @@ func (s *Service) run() {
 		select {
 		case <-s.changes:
 		case <-owners:
-			owners = s.ownersChanged()
+			owners = s.opts.Homes.Changed()
 			s.due.addAll()
 		case <-ticker.C:
 			s.due.addAll()
 		case <-s.lifetime.Done():
 		}
 	}
-}
-
-// ownersChanged returns a channel that is closed when topics may have new owners. It is nil without other gateways.
-func (s *Service) ownersChanged() <-chan struct{} {
-	if s.opts.Homes == nil {
-		return nil
-	}
-	return s.opts.Homes.Changed()
 }
 
 func (s *Service) hasSubscriptions(prefix string) bool {
@@ -163,7 +155,7 @@ func (s *Service) reviewTopic(q *catalog.Queue) (lost bool) {
 		return false
 	}
 	spec := s.Spec(&t)
-	if s.opts.Homes != nil && !s.opts.Homes.Here(spec.Key()) {
+	if !s.opts.Homes.Here(spec.Key()) {
 		return false
 	}
 	lost = f != nil && f.Busy() && !s.opts.Consumer.Open(spec)
