@@ -28,8 +28,8 @@ var errStandby = errors.New("another process serves the queue")
 // methods are called with locks held and must not block.
 type Home interface {
 	// Coordinated reports whether the processes agree on who owns each queue. If not, as with the embedded server, Here
-	// and Mandate are always true, and the process stands by while the read session of another one shows that it serves a queue.
-	// The result never changes.
+	// and Mandate are always true, and the process stands by while another one holds a queue's read session. The result
+	// never changes.
 	Coordinated() bool
 	// Here reports whether this process owns the queue in its current view.
 	Here(queue string) bool

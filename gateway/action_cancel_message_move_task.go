@@ -25,9 +25,9 @@ func (s *Server) cancelMessageMoveTask(ctx context.Context, c *request.Call, r *
 		return nil, err
 	}
 	c.Event.Queue = source.Name
-	task, err := s.opts.MoveTasks.Cancel(ctx, source.Name, handle.TaskID)
+	task, err := s.moveTasks.Cancel(ctx, source.Name, handle.TaskID)
 	if errors.Is(err, catalog.ErrNotFound) {
-		if slices.ContainsFunc(s.opts.Catalog.Tasks(source.Name), func(t catalog.Task) bool { return t.ID == handle.TaskID }) {
+		if slices.ContainsFunc(s.catalog.Tasks(source.Name), func(t catalog.Task) bool { return t.ID == handle.TaskID }) {
 			return nil, api.ErrTaskOver
 		}
 		return nil, api.ErrTaskGone

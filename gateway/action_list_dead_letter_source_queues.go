@@ -24,7 +24,7 @@ func (s *Server) listDeadLetterSourceQueues(ctx context.Context, c *request.Call
 		return nil, err
 	}
 	redrives := s.broker.RedrivesTo(q.Name)
-	names := s.opts.Catalog.Select(after, maxResults+1, func(q catalog.Queue) bool { return redrives(q) && c.May(q.Name) })
+	names := s.catalog.Select(after, maxResults+1, func(q catalog.Queue) bool { return redrives(q) && c.May(q.Name) })
 	res := &api.ListSourcesResult{}
 	res.QueueURLs, res.NextToken = s.page(c.HTTP, names, maxResults, r.MaxResults.Set)
 	return res, nil

@@ -22,7 +22,7 @@ func (s *Server) listMessageMoveTasks(ctx context.Context, c *request.Call, r *a
 	}
 	c.Event.Queue = source.Name
 	res := &api.ListMoveTasksResult{}
-	tasks := s.opts.Catalog.MoveTasks(source.Name)
+	tasks := s.catalog.MoveTasks(source.Name)
 	for _, t := range tasks[:min(maxResults, len(tasks))] {
 		shown := api.MoveTask{
 			Status: string(t.Status), SourceARN: s.broker.ARN(t.Source), Rate: int64(t.Rate),

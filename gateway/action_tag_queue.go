@@ -23,6 +23,6 @@ func (s *Server) tagQueue(ctx context.Context, c *request.Call, r *api.TagQueueR
 	if err := s.guard.MayChangeTags(c.Auth(), &q.Queue); err != nil {
 		return nil, err
 	}
-	_, err = s.opts.Catalog.SetTags(ctx, q.Name, r.Tags, nil)
+	_, err = s.catalog.SetTags(ctx, q.Name, r.Tags, nil)
 	return &api.Nothing{}, err
 }

@@ -19,6 +19,6 @@ func (s *Server) untagQueue(ctx context.Context, c *request.Call, r *api.UntagQu
 	if err := s.guard.MayChangeTags(c.Auth(), &q.Queue); err != nil {
 		return nil, err
 	}
-	_, err = s.opts.Catalog.SetTags(ctx, q.Name, nil, r.Keys)
+	_, err = s.catalog.SetTags(ctx, q.Name, nil, r.Keys)
 	return &api.Nothing{}, err
 }

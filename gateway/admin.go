@@ -11,7 +11,7 @@ type Overview = overview.Overview
 // Overview returns the server's view for the admin API.
 func (s *Server) Overview() *Overview { return s.overview }
 
-// Mover returns what a movetask.Runner needs to run the server's tasks.
+// Mover returns what moves the messages of the server's tasks.
 func (s *Server) Mover() *overview.Mover { return s.mover }
 
 // NewDepthMetrics returns a collector for the server's queues. The caller registers and closes it.

@@ -51,7 +51,7 @@ func announce(t *testing.T, address string, n, size int, header string) []net.Co
 func TestAnnouncedBodiesCostNothing(t *testing.T) {
 	t.Parallel()
 	const limit = 32 << 20
-	s := newTestServer(func(o *Options) { o.MaxInFlightBytes = limit })
+	s := newTestServer(t, func(o *Options) { o.MaxInFlightBytes = limit })
 	s.routes["ListQueues"] = route{run: func(context.Context, *request.Call, *wire.Input, *wire.Encoder) error { return nil }}
 	address := listening(t, s)
 	announce(t, address, 100, maxBody, "")
@@ -78,7 +78,7 @@ func TestUnauthenticatedBodiesAreNotRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newTestServer(func(o *Options) { o.Auth = auth })
+	s := newTestServer(t, func(o *Options) { o.Auth = auth })
 	conn := announce(t, listening(t, s), 1, maxBody, "")[0]
 	if err := conn.SetDeadline(time.Now().Add(5 * time.Second)); err != nil {
 		t.Fatal(err)
@@ -96,7 +96,7 @@ func TestUnauthenticatedBodiesAreNotRead(t *testing.T) {
 func TestChunkedBodiesCountAsTheyAre(t *testing.T) {
 	t.Parallel()
 	const limit, waiting = 32 << 20, 200
-	s := newTestServer(func(o *Options) { o.MaxInFlightBytes = limit })
+	s := newTestServer(t, func(o *Options) { o.MaxInFlightBytes = limit })
 	leave, entered := make(chan struct{}), make(chan struct{}, waiting)
 	s.routes["ListQueues"] = route{run: func(context.Context, *request.Call, *wire.Input, *wire.Encoder) error {
 		entered <- struct{}{}
@@ -185,7 +185,7 @@ func TestKeyBytesOfLongPolls(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newTestServer(nil)
+	s := newTestServer(t, nil)
 	s.SetAuth(v, map[string]auth.KeyLimits{"a": {RequestBytes: 100}})
 	c := &request.Call{Body: make([]byte, 60)}
 	c.Use = s.guard.Callers().UseOf("a")

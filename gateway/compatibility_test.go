@@ -29,7 +29,7 @@ func TestCompatibilityNamesEverything(t *testing.T) {
 			rows[name] = true
 		}
 	}
-	names := newTestServer(nil).Actions()
+	names := newTestServer(t, nil).Actions()
 	for _, name := range types.QueueAttributeName("").Values() {
 		names = append(names, string(name))
 	}

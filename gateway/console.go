@@ -36,7 +36,7 @@ type ConsoleOptions = console.Options
 // NewConsole returns the server's web console. The caller closes it.
 func (s *Server) NewConsole(opts ConsoleOptions) (*Console, error) {
 	opts.Gateway = s.Console()
-	opts.Catalog = s.opts.Catalog
+	opts.Catalog = s.catalog
 	opts.Endpoint = cmp.Or(s.opts.PublicURL, opts.Endpoint)
 	opts.Account = s.opts.Account
 	return console.New(opts)
@@ -45,7 +45,7 @@ func (s *Server) NewConsole(opts ConsoleOptions) (*Console, error) {
 // Throttling returns a function for admin.Options.Throttling. Of opts, it uses only WriteSpeedOff. c may be nil.
 func (s *Server) Throttling(opts ConsoleOptions, c *Console) func(context.Context, *admin.Queue) string {
 	opts.Gateway = s.Console()
-	opts.Catalog = s.opts.Catalog
+	opts.Catalog = s.catalog
 	return console.NewDiagnoser(opts, c).Throttling
 }
 
@@ -105,11 +105,10 @@ func (v consoleView) SetSubscription(r *http.Request, record audit.Event, arn st
 
 // newCall begins an operator's call. Its format is JSON for an SQS action, and XML for an SNS action.
 func (v consoleView) newCall(r *http.Request, action string, format wire.Format) *request.Call {
-	opts := &v.server.opts
 	return &request.Call{
-		Request:  auth.Request{HTTP: r, Start: opts.Now(), Action: action, SNS: format == wire.XML},
+		Request:  auth.Request{HTTP: r, Start: v.server.opts.Now(), Action: action, SNS: format == wire.XML},
 		Event:    request.Event{RequestID: newRequestID(), Format: format},
-		Position: opts.Catalog.Position(),
+		Position: v.server.catalog.Position(),
 	}
 }
 

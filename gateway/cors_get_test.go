@@ -19,7 +19,7 @@ func TestGetRequestsOfPages(t *testing.T) {
 		firefox    = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0"
 		powerShell = "Mozilla/5.0 (Windows NT; Windows NT 10.0; en-US) WindowsPowerShell/5.1"
 	)
-	s := newTestServer(func(o *Options) { o.Origins = []string{"http://app.example"} })
+	s := newTestServer(t, func(o *Options) { o.Origins = []string{"http://app.example"} })
 
 	for name, tt := range map[string]struct {
 		host      string
@@ -60,7 +60,7 @@ func TestGetRequestsOfPages(t *testing.T) {
 // A site can redirect a URL that the user has entered, and the browser still reports that no page is involved.
 func TestAddressBarChangesNothing(t *testing.T) {
 	t.Parallel()
-	s := newTestServer(func(*Options) {})
+	s := newTestServer(t, func(*Options) {})
 	actions := slices.AppendSeq(slices.Collect(maps.Keys(s.routes)), maps.Keys(s.snsRoutes))
 
 	var admitted []string

@@ -48,7 +48,7 @@ func TestPages(t *testing.T) {
 		{"a page with signatures", "POST", "sqs.example", header("Origin", "https://evil.example"), true, 403, ""},
 		{"a page that is let in, with signatures", "POST", "sqs.example", header("Origin", "http://localhost:3000"), true, 403, "http://localhost:3000"},
 	} {
-		s := newTestServer(func(o *Options) {
+		s := newTestServer(t, func(o *Options) {
 			o.Origins, o.PublicURL = []string{"http://localhost:3000"}, "https://sqs.public.example"
 			if tt.signed {
 				o.Auth = verifier
@@ -91,7 +91,7 @@ func TestPreflight(t *testing.T) {
 		{nil, "https://app.example", 403, ""},
 		{nil, "", 405, ""},
 	} {
-		s := newTestServer(func(o *Options) { o.Origins = tt.origins })
+		s := newTestServer(t, func(o *Options) { o.Origins = tt.origins })
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodOptions, "/", nil)
 		r.Header.Set("Access-Control-Request-Method", "POST")
 		r.Header.Set("Access-Control-Request-Headers", asked)

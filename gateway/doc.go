@@ -1,7 +1,7 @@
 // Package gateway is the HTTP front end of sqsgate. It serves the SQS API on top of the catalog,
 // the partition writers and the queues' consumers, and reaches the topic server only through them.
-// Create a Server with New and serve its Handler; cmd/sqsgate owns the configuration, the
-// listeners and the http.Server.
+// New creates a Server with all its components (wiring.go). Run its Catalog and its move tasks, and serve its Handler.
+// cmd/sqsgate owns the configuration, the listeners and the http.Server.
 //
 // The package is part of sqsgate's server, and its API can change in any release.
 //

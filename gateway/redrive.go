@@ -70,7 +70,7 @@ func (s *Server) checkRedrive(ctx context.Context, c *request.Call, source strin
 // loopError rejects a RedrivePolicy whose dead letters would return to the source queue. It tolerates one that is
 // already stored or comes from the configuration, so that servers and clients still start. Such a policy has no effect.
 func (s *Server) loopError(c *request.Call, source, target, value string, cause error) error {
-	stored, _ := s.opts.Catalog.Look(source)
+	stored, _ := s.catalog.Look(source)
 	switch {
 	case c == nil, s.broker.RedrivesTo(target)(stored):
 		return nil
@@ -85,7 +85,7 @@ func (s *Server) loopError(c *request.Call, source, target, value string, cause 
 // warnOfCodecs logs a warning if the topic of a dead-letter queue does not accept every codec
 // that a queue uses. Messages in other codecs stay in the source queue.
 func (s *Server) warnOfCodecs(ctx context.Context, source, target string) {
-	codecs, err := s.opts.Catalog.Codecs(ctx, target)
+	codecs, err := s.catalog.Codecs(ctx, target)
 	acceptsMoves := slices.Contains(codecs, codec.Raw) && slices.Contains(codecs, codec.Envelope)
 	if err != nil || len(codecs) == 0 || acceptsMoves {
 		return

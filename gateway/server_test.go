@@ -13,40 +13,44 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/consumer"
-	"sqsgate/gateway/catalog/catalogtest"
+	"google.golang.org/grpc"
+
 	"sqsgate/gateway/internal/request"
 	"sqsgate/gateway/peer"
 	"sqsgate/gateway/wire"
-	"sqsgate/partition"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/ydb"
 )
 
-// newTestServer returns a Server without a back end.
-func newTestServer(change func(*Options)) *Server {
-	o := Options{Catalog: catalogtest.Unread(), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)}
+// noDatabase returns a connection whose calls all fail.
+func noDatabase(name string) *ydb.Conn { return ydb.InProcess(name, func(grpc.ServiceRegistrar) {}) }
+
+// newTestServer returns a Server that has no topic server, and whose catalog does not run.
+func newTestServer(t testing.TB, change func(*Options)) *Server {
+	t.Helper()
+	o := Options{Conn: noDatabase("/local")}
 	if change != nil {
 		change(&o)
 	}
 	s, err := New(o)
-	if err != nil {
-		panic(err)
-	}
+	testcheck.Must(t, err)
+	t.Cleanup(func() { testcheck.Must(t, s.Close(context.Background())) })
 	return s
 }
 
 func TestOptions(t *testing.T) {
 	t.Parallel()
 	if _, err := New(Options{}); err == nil {
-		t.Error("options without a catalogue are accepted")
+		t.Error("options without a connection are accepted")
 	}
 	for name, change := range map[string]func(*Options){
-		"database":   func(o *Options) { o.Database = "local" },
+		"database":   func(o *Options) { o.Conn = noDatabase("local") },
 		"account":    func(o *Options) { o.Account = "12" },
 		"public URL": func(o *Options) { o.PublicURL = "sqs.example.org" },
 		"timeout":    func(o *Options) { o.RequestTimeout = -1 },
 		"bytes":      func(o *Options) { o.MaxInFlightBytes = 1 },
 	} {
-		o := Options{Catalog: catalogtest.Unread(), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)}
+		o := Options{Conn: noDatabase("/local")}
 		change(&o)
 		if _, err := New(o); err == nil {
 			t.Errorf("a wrong %s is accepted", name)
@@ -87,7 +91,7 @@ func TestNameOf(t *testing.T) {
 		{public: "https://example.org/sqs", path: "/", queueURL: "https://example.org/sqs/000000000000/orders", want: "orders"},
 	}
 	for _, tt := range tests {
-		s := newTestServer(func(o *Options) { o.QueueRoot, o.PublicURL = tt.root, tt.public })
+		s := newTestServer(t, func(o *Options) { o.Catalog.QueueRoot, o.PublicURL = tt.root, tt.public })
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "http://h"+tt.path, nil)
 		got, err := s.nameOf(r, tt.queueURL)
 		if got != tt.want || (err != nil) != (tt.want == "") {
@@ -97,7 +101,7 @@ func TestNameOf(t *testing.T) {
 }
 
 func FuzzNameOf(f *testing.F) {
-	s := newTestServer(nil)
+	s := newTestServer(f, nil)
 	for _, u := range []string{"http://h/000000000000/q", "v1/6//local/1/q/1/c", "/v1/", "%", "://", "http://h/%41"} {
 		f.Add(u)
 	}
@@ -127,7 +131,7 @@ func TestQueueURL(t *testing.T) {
 		{"https://example.org/sqs/", proxy, http.Header{"X-Forwarded-Host": {"other"}}, "https://example.org/sqs/000000000000/q"},
 	}
 	for _, tt := range tests {
-		s := newTestServer(func(o *Options) {
+		s := newTestServer(t, func(o *Options) {
 			o.PublicURL, o.Forwarders = tt.public, []netip.Prefix{netip.MustParsePrefix("10.0.0.0/16")}
 		})
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "http://sqs.internal:9324/", nil)
@@ -143,7 +147,7 @@ func TestQueueURL(t *testing.T) {
 	r := httptest.NewRequestWithContext(context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 9324}),
 		http.MethodGet, "/", nil)
 	r.Host = ""
-	if got := newTestServer(nil).queueURL(r, "q"); got != "http://10.0.0.1:9324/000000000000/q" {
+	if got := newTestServer(t, nil).queueURL(r, "q"); got != "http://10.0.0.1:9324/000000000000/q" {
 		t.Errorf("without a host: %s", got)
 	}
 }
@@ -174,7 +178,7 @@ func TestConnectionsOfChunkedRequests(t *testing.T) {
 		{nil, false, false},
 		{[]netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, true, false},
 	} {
-		server := httptest.NewUnstartedServer(newTestServer(nil).Handler())
+		server := httptest.NewUnstartedServer(newTestServer(t, nil).Handler())
 		server.Config.ConnContext = peer.ConnContext
 		server.Listener = peer.New(peer.Options{Proxies: tt.proxies}).Listener(server.Listener)
 		server.Start()
@@ -219,7 +223,7 @@ func jsonRequest(ctx context.Context, action, body string) *http.Request {
 
 func TestRequestsWithoutAnAction(t *testing.T) {
 	t.Parallel()
-	s := newTestServer(nil)
+	s := newTestServer(t, nil)
 	get := func(target string) *http.Request {
 		return httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://h"+target, nil)
 	}
@@ -245,7 +249,6 @@ func TestRequestsWithoutAnAction(t *testing.T) {
 		{"unknown JSON action", jsonRequest(t.Context(), "FooBar", "{}"), 400, `"__type":"com.amazon.coral.service#UnknownOperationException"`, "InvalidAction;Sender"},
 		{"another service", wrongTarget, 400, `UnknownOperationException`, "InvalidAction;Sender"},
 		{"ListQueues at a queue", get("/000000000000/q?Action=ListQueues"), 400, `<Code>InvalidAction</Code>`, ""},
-		{"not built", jsonRequest(t.Context(), "StartMessageMoveTask", "{}"), 400, `com.amazonaws.sqs#UnsupportedOperation`, "AWS.SimpleQueueService.UnsupportedOperation;Sender"},
 		{"malformed JSON", jsonRequest(t.Context(), "SendMessage", `{"a"`), 400, `com.amazon.coral.service#SerializationException`, "MalformedInput;Sender"},
 		{"NUL byte", jsonRequest(t.Context(), "SendMessage", "{\"MessageBody\":\"\x00\"}"), 400, `SerializationException`, "MalformedInput;Sender"},
 		{"malformed query", get("/?Action=%zz"), 400, `<Code>MalformedQueryString</Code>`, ""},
@@ -275,7 +278,7 @@ func TestRequestsWithoutAnAction(t *testing.T) {
 func TestPanicIsGuarded(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder
-	s := newTestServer(func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+	s := newTestServer(t, func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 	s.routes["ListQueues"] = route{run: func(context.Context, *request.Call, *wire.Input, *wire.Encoder) error { panic("boom") }}
 	got := do(s, jsonRequest(t.Context(), "ListQueues", "{}"))
 	if got.status != 500 || !strings.Contains(got.body, "com.amazon.coral.service#InternalFailure") || strings.Contains(got.body, "boom") ||
@@ -292,7 +295,7 @@ func TestPanicIsGuarded(t *testing.T) {
 
 func TestInFlightLimits(t *testing.T) {
 	t.Parallel()
-	s := newTestServer(func(o *Options) { o.MaxInFlight = 1 })
+	s := newTestServer(t, func(o *Options) { o.MaxInFlight = 1 })
 	entered, leave := make(chan struct{}), make(chan struct{})
 	s.routes["ListQueues"] = route{run: func(context.Context, *request.Call, *wire.Input, *wire.Encoder) error {
 		close(entered)
@@ -317,7 +320,7 @@ func TestInFlightLimits(t *testing.T) {
 // The server is not ready while it rejects requests because of a limit.
 func TestReady(t *testing.T) {
 	t.Parallel()
-	s := newTestServer(func(o *Options) { o.MaxInFlight = 3 })
+	s := newTestServer(t, func(o *Options) { o.MaxInFlight = 3 })
 	for name, full := range map[string]func(by int64){
 		"requests": func(by int64) { s.inFlight.Add(3 * by) },
 		"bodies":   func(by int64) { s.bodies.used.Add(s.bodies.limit.Load() * by) },
@@ -337,7 +340,7 @@ func TestReady(t *testing.T) {
 // Changed limits apply to subsequent requests.
 func TestSetLimits(t *testing.T) {
 	t.Parallel()
-	s := newTestServer(func(o *Options) { o.MaxInFlight, o.MaxInFlightBytes, o.MaxAnswerBytes = 1, 64<<20, 128<<20 })
+	s := newTestServer(t, func(o *Options) { o.MaxInFlight, o.MaxInFlightBytes, o.MaxAnswerBytes = 1, 64<<20, 128<<20 })
 	request := func() int { return do(s, jsonRequest(t.Context(), "FooBar", "{}")).status }
 	s.inFlight.Add(1)
 	if got := request(); got != 503 {
@@ -368,7 +371,7 @@ func TestSetLimits(t *testing.T) {
 // While draining, requests are served and clients are told to close their connections.
 func TestDrain(t *testing.T) {
 	t.Parallel()
-	s := newTestServer(nil)
+	s := newTestServer(t, nil)
 	if got := do(s, jsonRequest(t.Context(), "FooBar", "{}")); got.header.Get("Connection") != "" {
 		t.Errorf("before: %v", got.header)
 	}

@@ -47,7 +47,7 @@ func (s *Server) queueName(ctx context.Context, c *request.Call, queueURL string
 	if name == "" || !s.isForeignURL(c.HTTP, queueURL) {
 		return path, nil
 	}
-	queues := s.opts.Catalog
+	queues := s.catalog
 	if err := queues.Await(ctx); err != nil {
 		return "", err
 	}

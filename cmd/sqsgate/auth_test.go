@@ -1,25 +1,24 @@
 package main
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
 
+	"google.golang.org/grpc"
+
 	"sqsgate/config"
-	"sqsgate/consumer"
 	"sqsgate/gateway"
-	"sqsgate/gateway/catalog/catalogtest"
-	"sqsgate/partition"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/ydb"
 )
 
 // The actions that a key may be limited to are those that the gateway serves. Package config cannot
 // import the gateway, so it has its own list.
 func TestKeysKnowTheActions(t *testing.T) {
 	t.Parallel()
-	front, err := gateway.New(gateway.Options{Catalog: catalogtest.Unread(), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	front := idleServer(t)
 	served := front.Actions()
 	if len(served) != 23 {
 		t.Errorf("%d actions are served: %v", len(served), served)
@@ -36,4 +35,13 @@ func TestKeysKnowTheActions(t *testing.T) {
 	if known := config.Actions(); !slices.Equal(known, single) {
 		t.Errorf("keys may be limited to\n%v, but without batches there are\n%v", known, single)
 	}
+}
+
+// idleServer returns a server that has no topic server, and whose catalog does not run.
+func idleServer(t *testing.T) *gateway.Server {
+	t.Helper()
+	s, err := gateway.New(gateway.Options{Conn: ydb.InProcess("/local", func(grpc.ServiceRegistrar) {})})
+	testcheck.Must(t, err)
+	t.Cleanup(func() { testcheck.Must(t, s.Close(context.Background())) })
+	return s
 }

@@ -13,10 +13,6 @@ import (
 	"time"
 
 	"sqsgate/config"
-	"sqsgate/consumer"
-	"sqsgate/gateway"
-	"sqsgate/gateway/catalog/catalogtest"
-	"sqsgate/partition"
 )
 
 // pipes is a listener whose connections are pipes, so that time can be virtual.
@@ -63,10 +59,7 @@ func TestSlowClients(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				p := gatewayProcess{log: slog.New(slog.DiscardHandler), cfg: config.Config{Gateway: config.Gateway{RequestTimeout: 10 * time.Second}}}
-				front, err := gateway.New(gateway.Options{Catalog: catalogtest.Unread(), Consumer: new(consumer.Consumer), Pool: new(partition.Pool)})
-				if err != nil {
-					t.Fatal(err)
-				}
+				front := idleServer(t)
 				server := p.httpServer(front.Handler())
 				lis := &pipes{accepted: make(chan net.Conn), closed: make(chan struct{})}
 				served := make(chan error, 1)

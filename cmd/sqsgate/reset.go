@@ -53,7 +53,7 @@ func (p *gatewayProcess) reset(ctx context.Context) error {
 	if p.hasDeclarations() {
 		p.declaredAll.Store(false)
 	}
-	if err := p.server.ClearBeforeDeclaring(ctx); err != nil {
+	if err := p.server.Clear(ctx); err != nil {
 		return err
 	}
 	p.awaitSpace(ctx)

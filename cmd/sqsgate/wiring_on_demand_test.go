@@ -57,7 +57,7 @@ func TestSettingsReachTheComponentsOfQueuesAndTopics(t *testing.T) {
 		partition + ".skew.clock.Remote":       true,
 		partition + ".committer.opts.Consumer": "reader",
 
-		"pool.byPath./shop/team/orders.writers.*.limiter.limit": 7,
+		"server.broker.Pool.byPath./shop/team/orders.writers.*.limiter.limit": 7,
 	}
 
 	withFlags(t, flags, func(t *testing.T, g *embeddedGateway) {

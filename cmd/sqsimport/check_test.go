@@ -100,11 +100,11 @@ func TestMoveNeedsNoRightsForItsChecks(t *testing.T) {
 }
 
 func TestMoveWithinOneTopicIsRejected(t *testing.T) {
-	backend := gateway.BackendOptions{Conn: testserver.Start(t, topicd.Options{Profile: topicd.ProfileCloud}).Conn}
-	from := newServerOn(t, "", backend)
-	backend.Catalog.StateRoot = "second-state"
-	backend.Catalog.Consumer = "second"
-	to := newServerOn(t, "", backend)
+	options := gateway.Options{Conn: testserver.Start(t, topicd.Options{Profile: topicd.ProfileCloud}).Conn}
+	from := newServerWith(t, options)
+	options.Catalog.StateRoot = "second-state"
+	options.Catalog.Consumer = "second"
+	to := newServerWith(t, options)
 	from.create("q", nil)
 	from.sendBody("q", "m1")
 	to.before.Store(new(func(action string) bool { return action != "SendMessage" })) // a move would never end

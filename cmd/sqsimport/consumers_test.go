@@ -22,7 +22,7 @@ func newServerBeside(t *testing.T, consumer string) *server {
 	consumers := []*Ydb_Topic.Consumer{{Name: consumer, Important: true}}
 	_, err := conn.Topics().CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: "/local/feed", Consumers: consumers})
 	testcheck.Must(t, err)
-	return newServerOn(t, "", gateway.BackendOptions{Conn: conn})
+	return newServerWith(t, gateway.Options{Conn: conn})
 }
 
 // respondAs gives the responses in which an earlier release differs, for a queue without attributes on an existing topic.

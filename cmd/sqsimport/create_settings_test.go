@@ -15,7 +15,7 @@ func TestMoveToADatabaseThatRejectsSettings(t *testing.T) {
 	from := newServer(t, "")
 	from.create("fast", values{"YdbPartitionWriteSpeedBytes": "4194304", "YdbTopicRetentionSeconds": "7200"})
 	from.create("long", values{"YdbTopicRetentionSeconds": "259200"})
-	to := newServerOn(t, "", gateway.BackendOptions{Conn: testserver.Start(t, topicd.Options{Profile: topicd.ProfileCloud}).Conn})
+	to := newServerWith(t, gateway.Options{Conn: testserver.Start(t, topicd.Options{Profile: topicd.ProfileCloud}).Conn})
 
 	_, notes, err := moveMessages(t.Context(), from, to)
 	wantNotes(t, notes, `"fast": YdbPartitionWriteSpeedBytes = 4194304 is left out`)

@@ -250,11 +250,11 @@ func TestChangedQueuesCanBeRecreated(t *testing.T) {
 
 // newNeighbors returns two deployments in one database. Each is another application to the other.
 func newNeighbors(t *testing.T) (owner, reader *server) {
-	backend := gateway.BackendOptions{Conn: testserver.Start(t, topicd.Options{}).Conn}
-	owner = newServerOn(t, "", backend)
-	backend.Catalog.StateRoot = "reader-state"
-	backend.Catalog.Consumer = "reader"
-	return owner, newServerOn(t, "", backend)
+	options := gateway.Options{Conn: testserver.Start(t, topicd.Options{}).Conn}
+	owner = newServerWith(t, options)
+	options.Catalog.StateRoot = "reader-state"
+	options.Catalog.Consumer = "reader"
+	return owner, newServerWith(t, options)
 }
 
 func TestSavedDefinitionsLeaveAnotherApplicationsTopic(t *testing.T) {
@@ -343,7 +343,7 @@ func TestSavingLeavesOutAConsumerThatWasOnlyLookedUp(t *testing.T) {
 	_, err := conn.Topics().CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: "/local/feed", Consumers: consumers})
 	testcheck.Must(t, err)
 
-	s := newServerOn(t, "", gateway.BackendOptions{Conn: conn})
+	s := newServerWith(t, gateway.Options{Conn: conn})
 	s.create("feed@ours", nil)
 	s.create("jobs", values{"RedrivePolicy": migrate.RedrivePolicy(signedARN+"feed@dead", 1)})
 	_, err = s.GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: new("feed@theirs")})

@@ -39,22 +39,16 @@ type server struct {
 
 func newServer(t *testing.T, region string) *server {
 	t.Helper()
-	return newServerOn(t, region, gateway.BackendOptions{Conn: testserver.Start(t, topicd.Options{}).Conn})
+	return newServerWith(t, gateway.Options{Region: region, Conn: testserver.Start(t, topicd.Options{}).Conn})
 }
 
-func newServerOn(t *testing.T, region string, backend gateway.BackendOptions) *server {
+func newServerWith(t *testing.T, o gateway.Options) *server {
 	t.Helper()
-	return newServerWith(t, gateway.Options{Region: region}, backend)
-}
-
-func newServerWith(t *testing.T, o gateway.Options, backend gateway.BackendOptions) *server {
-	t.Helper()
-	testcheck.Must(t, o.Connect(backend))
 	front, err := gateway.New(o)
 	testcheck.Must(t, err)
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- o.Catalog.Run(ctx) }()
+	go func() { done <- front.Catalog().Run(ctx) }()
 	s := &server{t: t, front: front}
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if hook := s.before.Load(); hook != nil && !(*hook)(strings.TrimPrefix(r.Header.Get("X-Amz-Target"), "AmazonSQS.")) {
@@ -65,7 +59,7 @@ func newServerWith(t *testing.T, o gateway.Options, backend gateway.BackendOptio
 	}))
 	t.Cleanup(func() {
 		web.Close()
-		err := errors.Join(o.Pool.Close(ctx), o.Consumer.Close(ctx))
+		err := front.Close(ctx)
 		stop()
 		testcheck.Must(t, errors.Join(err, <-done))
 	})

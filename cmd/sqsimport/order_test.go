@@ -247,7 +247,7 @@ func TestResentMessagesAreNotAnotherSenders(t *testing.T) {
 func TestTargetInMemoryNeedsAFlag(t *testing.T) {
 	t.Parallel()
 	from := newServer(t, "")
-	to := newServerWith(t, gateway.Options{InMemory: true}, gateway.BackendOptions{Conn: testserver.Start(t, topicd.Options{}).Conn})
+	to := newServerWith(t, gateway.Options{InMemory: true, Conn: testserver.Start(t, topicd.Options{}).Conn})
 	from.create("q", nil)
 	from.sendBody("q", "m1")
 

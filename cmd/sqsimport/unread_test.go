@@ -60,7 +60,7 @@ func TestExportFailsWithARestrictedKey(t *testing.T) {
 		{AccessKeyID: "topics", Secret: "test", Queues: []string{"*"}, Topics: []string{"shop-"}},
 	}})
 	testcheck.Must(t, err)
-	s := newServerWith(t, gateway.Options{Auth: verifier}, gateway.BackendOptions{Conn: testserver.Start(t, topicd.Options{}).Conn})
+	s := newServerWith(t, gateway.Options{Auth: verifier, Conn: testserver.Start(t, topicd.Options{}).Conn})
 	s.create("billing", nil)
 	s.createTopic("news", nil)
 

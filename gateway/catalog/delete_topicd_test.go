@@ -18,7 +18,7 @@ func TestStateOfADeletedQueueIsRemoved(t *testing.T) {
 		s := newServer(t)
 		var removed atomic.Int32
 		first, stop := s.gateway(func(o *catalog.Options) {
-			o.RemoveState = func(context.Context, catalog.Queue) error { return errors.New("the journal cannot be removed") }
+			o.Journals = fakeJournals{remove: func(context.Context, catalog.Queue) error { return errors.New("the journal cannot be removed") }}
 		})
 		q, _, err := first.Create(s.ctx(), catalog.CreateRequest{Name: "a"})
 		if err != nil || !q.OwnJournal {
@@ -29,13 +29,13 @@ func TestStateOfADeletedQueueIsRemoved(t *testing.T) {
 		}
 		stop()
 		next, _ := s.gateway(func(o *catalog.Options) {
-			o.RemoveState = func(_ context.Context, of catalog.Queue) error {
+			o.Journals = fakeJournals{remove: func(_ context.Context, of catalog.Queue) error {
 				if of.Incarnation != q.Incarnation || of.Topic != q.Topic {
 					t.Errorf("state of %+v", of)
 				}
 				removed.Add(1)
 				return nil
-			}
+			}}
 		})
 		began := time.Now()
 		again, created, err := next.Create(s.ctx(), catalog.CreateRequest{Name: "a"})

@@ -18,8 +18,8 @@ func (c *Catalog) CheckNeverLoaded(ctx context.Context, q *Queue) (bool, error) 
 }
 
 func (o *ownership) checkNeverLoaded(ctx context.Context, q *Queue) (bool, error) {
-	if q.LacksChosenPeriod() && o.statePath != nil {
-		journal, err := o.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: o.statePath(*q), Stats: true})
+	if q.LacksChosenPeriod() && o.journals != nil {
+		journal, err := o.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: o.journals.Path(*q), Stats: true})
 		if err != nil {
 			return false, err
 		}

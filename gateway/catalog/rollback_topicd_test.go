@@ -17,8 +17,7 @@ import (
 
 // withJournals makes a catalog act as if its queues had journals.
 func withJournals(o *catalog.Options) {
-	o.CreateState = func(context.Context, catalog.Queue) error { return nil }
-	o.RemoveState = o.CreateState
+	o.Journals = fakeJournals{}
 	o.RefreshInterval = 10 * time.Second
 }
 

@@ -47,9 +47,9 @@ type scanner struct {
 	clock    *clock.Clock
 	logger   *slog.Logger
 
-	interval         time.Duration                      // Options.RefreshInterval
-	removeState      func(context.Context, Queue) error // Options.RemoveState
-	findsChangefeeds bool                               // Options.Tables is set
+	interval         time.Duration // Options.RefreshInterval
+	journals         Journals      // Options.Journals
+	findsChangefeeds bool          // Options.Tables is set
 	failures         prometheus.Counter
 
 	scans int

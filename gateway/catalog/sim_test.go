@@ -117,9 +117,9 @@ func (g *simGateway) start() {
 		// A stalled Create can create the topic of a queue that has been deleted. A queue that then adopts that topic
 		// cannot tell it from another application's, and would keep it by default.
 		DropExistingTopics: true,
-		RemoveState: func(ctx context.Context, q catalog.Queue) error {
+		Journals: fakeJournals{remove: func(ctx context.Context, q catalog.Queue) error {
 			return ydb.DropTopic(ctx, Ydb_Topic_V1.NewTopicServiceClient(conn), stateOf(q), "")
-		},
+		}},
 	})
 	if err != nil {
 		g.w.t.Fatal(err)

@@ -6,7 +6,6 @@ import (
 	"iter"
 	"log/slog"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -23,7 +22,7 @@ const deletesAtOnce = 8
 
 // SNS gives access to the entries of SNS topics and subscriptions, which the Catalog's own lookups
 // and lists omit. Their names are those of package internal/sns/entry. Catalog.Update and
-// Catalog.SetTags accept them too. It exists for the server's own use.
+// Catalog.SetTags accept them too.
 type SNS struct {
 	log      *replica.Log
 	server   *scheme.Client
@@ -40,19 +39,14 @@ type SNS struct {
 
 	topicRetention time.Duration // Options.TopicRetention
 
-	changed *atomic.Pointer[func(q Queue, deleted bool)] // see Watch
-	running context.Context                              // ends when Catalog.Run returns
+	running context.Context // ends when Catalog.Run returns
 }
 
 // SNS returns the entries of SNS topics and subscriptions.
 func (c *Catalog) SNS() SNS { return c.sns }
 
-// Watch sets the function that takes the place of Options.OnChange for SNS topics and subscriptions. It is also called
-// when the conversion stage of a subscription changes. Watch returns a context that ends with Catalog.Run.
-func (s SNS) Watch(changed func(q Queue, deleted bool)) context.Context {
-	s.changed.Store(&changed)
-	return s.running
-}
+// Lifetime returns a context that ends with Catalog.Run.
+func (s SNS) Lifetime() context.Context { return s.running }
 
 // CatchUp waits until every change that any gateway has acknowledged is applied. Concurrent
 // callers share one request to the server.

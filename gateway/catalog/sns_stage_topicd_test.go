@@ -55,8 +55,10 @@ func TestCursorsNeedNoSchemaOperations(t *testing.T) {
 		var journals, alters atomic.Int64
 		c, _ := s.gateway(func(o *catalog.Options) {
 			o.SnapshotAfter = 50
-			o.CreateState = func(context.Context, catalog.Queue) error { journals.Add(1); return nil }
-			o.RemoveState = func(context.Context, catalog.Queue) error { journals.Add(-1); return nil }
+			o.Journals = fakeJournals{
+				create: func(context.Context, catalog.Queue) error { journals.Add(1); return nil },
+				remove: func(context.Context, catalog.Queue) error { journals.Add(-1); return nil },
+			}
 		})
 		topic := s.createWith(c, snsentry.Topic("t"), nil)
 		first := s.createWith(c, snsentry.Subscription("t", "first"), nil)
@@ -128,13 +130,13 @@ func TestConversionRecords(t *testing.T) {
 		var removed atomic.Int64
 		c, _ := s.gateway(func(o *catalog.Options) {
 			o.RefreshInterval = 30 * time.Second
-			o.RemoveState = func(context.Context, catalog.Queue) error {
+			o.Journals = fakeJournals{remove: func(context.Context, catalog.Queue) error {
 				if journalStays.Load() {
 					return errors.New("injected")
 				}
 				removed.Add(1)
 				return nil
-			}
+			}}
 		})
 		topic := s.createWith(c, snsentry.Topic("t"), nil)
 		s.publish(topic.Topic)

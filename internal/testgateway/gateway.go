@@ -113,7 +113,7 @@ func (g *Gateway) CreateQueue(ctx context.Context, name string, attributes map[s
 
 // Write puts a record into the topic of a standard queue, as a Topic API writer does.
 func (g *Gateway) Write(ctx context.Context, queue string, r codec.Record) error {
-	results := g.process.Load().backend.Pool.Write(ctx, partition.Topic{Path: topicOf(queue)}, []partition.Message{{Record: r}})
+	results := g.process.Load().server.Pool().Write(ctx, partition.Topic{Path: topicOf(queue)}, []partition.Message{{Record: r}})
 	return results[0].Err
 }
 
@@ -124,7 +124,7 @@ func (g *Gateway) Split(queue string, partitionID int64) error {
 
 // Partitions returns the number of active partitions to which the gateway writes a queue's messages.
 func (g *Gateway) Partitions(ctx context.Context, queue string) (int, error) {
-	partitions, err := g.process.Load().backend.Pool.Map(ctx, topicOf(queue))
+	partitions, err := g.process.Load().server.Pool().Map(ctx, topicOf(queue))
 	if err != nil {
 		return 0, err
 	}

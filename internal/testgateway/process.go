@@ -25,7 +25,7 @@ const seldom = time.Hour
 // process is one run of the servers.
 type process struct {
 	topics   *testserver.Server
-	backend  gateway.Options
+	server   *gateway.Server
 	listener *testpipe.Listener
 	web      *http.Server
 
@@ -45,21 +45,17 @@ func startProcess(opts Options, disk vfs.FS) (*process, error) {
 		return nil, err
 	}
 
-	p := &process{topics: topics, backend: gateway.Options{Logger: opts.Logger}}
-	err = p.backend.Connect(gateway.BackendOptions{
+	server, err := gateway.New(gateway.Options{
 		Conn:    topics.Conn,
 		Catalog: catalog.Options{RefreshInterval: seldom},
 		Pool:    partition.Options{FIFORate: opts.FIFORate},
+		Logger:  opts.Logger,
 	})
 	if err != nil {
 		return nil, errors.Join(err, topics.Close())
 	}
 
-	server, err := gateway.New(p.backend)
-	if err != nil {
-		return nil, errors.Join(err, p.closeBackend(), topics.Close())
-	}
-
+	p := &process{topics: topics, server: server}
 	p.runCatalog()
 	p.serve(server.Handler())
 	return p, nil
@@ -69,7 +65,7 @@ func (p *process) runCatalog() {
 	ctx, stop := context.WithCancel(context.Background())
 	p.stopCatalog = stop
 	p.catalogDone = make(chan error, 1)
-	go func() { p.catalogDone <- p.backend.Catalog.Run(ctx) }()
+	go func() { p.catalogDone <- p.server.Catalog().Run(ctx) }()
 }
 
 func (p *process) serve(handler http.Handler) {
@@ -95,14 +91,14 @@ func (p *process) noteConnection(_ net.Conn, state http.ConnState) {
 	}
 }
 
-func (p *process) closeBackend() error {
+func (p *process) closeServer() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	return errors.Join(p.backend.Pool.Close(ctx), p.backend.Consumer.Close(ctx))
+	return p.server.Close(ctx)
 }
 
 func (p *process) stop() error {
-	err := errors.Join(p.web.Close(), <-p.webDone, p.closeBackend())
+	err := errors.Join(p.web.Close(), <-p.webDone, p.closeServer())
 	p.connections.Wait() // A request outlives its client, for at most the gateway's request timeout.
 
 	p.stopCatalog()

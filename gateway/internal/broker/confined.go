@@ -24,18 +24,16 @@ func (b *Broker) MoveToCurrentSources(source string, move func(destination strin
 	return moved, err
 }
 
-// resolver returns consumer.Options.Resolve. It resolves the catalog's queues, and also the special
+// resolveTarget is consumer.Options.Resolve. It resolves the catalog's queues, and also the special
 // destination of MoveToCurrentSources.
-func (b *Backend) resolver(names Names) func(uint64, string) (consumer.Destination, bool) {
-	return func(number uint64, sourceARN string) (consumer.Destination, bool) {
-		if to, ok := b.Catalog.Target(number, sourceARN); ok {
-			return to, true
-		}
-		q, _ := b.Catalog.Look(names.NameOfARN(sourceARN))
-		redrive, err := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy])
-		if err != nil || q.ReceiveOnly() || number != consumer.TargetOf(names.NameOfARN(redrive.TargetARN)+currentSources) {
-			return consumer.Destination{}, false
-		}
-		return consumer.Destination{Topic: q.Topic, Consumer: q.Consumer}, true
+func (b *Broker) resolveTarget(number uint64, sourceARN string) (consumer.Destination, bool) {
+	if to, ok := b.Catalog.Target(number, sourceARN); ok {
+		return to, true
 	}
+	q, _ := b.Catalog.Look(b.NameOfARN(sourceARN))
+	redrive, err := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy])
+	if err != nil || q.ReceiveOnly() || number != consumer.TargetOf(b.NameOfARN(redrive.TargetARN)+currentSources) {
+		return consumer.Destination{}, false
+	}
+	return consumer.Destination{Topic: q.Topic, Consumer: q.Consumer}, true
 }

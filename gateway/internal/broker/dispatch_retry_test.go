@@ -8,7 +8,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
-	"sqsgate/gateway/catalog/catalogtest"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
 	"sqsgate/partition"
 )
@@ -32,7 +32,7 @@ func TestRetryOfASend(t *testing.T) {
 func TestEndWaitsEndsAForwardedPoll(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := New(&Backend{Catalog: catalogtest.Unread()}, Options{})
+		b := newBroker(t, catalog.Options{})
 		a := &attempt{broker: b, op: operation{kind: opReceive}}
 		waits, cancel := a.untilDisconnect(t.Context())
 		defer cancel()

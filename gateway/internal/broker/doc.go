@@ -2,8 +2,8 @@
 // APIs, the admin API and the console are its callers. It knows no HTTP, authenticates nobody and
 // expects validated requests.
 //
-// Connect creates the Backend: the catalog of queue definitions, the pool that writes messages, and the
-// consumer that serves receives. New puts a Broker on top of it. A caller gets a Queue from
+// New creates the Broker and its components (wiring.go): the catalog of queue definitions, the pool that writes
+// messages, the consumer that serves receives, and the SNS topics. A caller gets a Queue from
 // Broker.Lookup and passes it to the method of an operation (send.go, operations.go, inspect.go).
 // Broker.dispatch runs the operation in this process or, if another gateway owns the queue, forwards it
 // there and retries it during a failover. Broker.ServePeer is the receiving end.

@@ -157,7 +157,7 @@ func goldenExchanges() []exchange {
 // goldenSender returns a gateway that has recently sent to a queue and published to it.
 func goldenSender(t *testing.T) (*Broker, *Queue) {
 	t.Helper()
-	b := &Broker{Backend: &Backend{Homes: homes.New(idleCluster{}, nil, nil, slog.New(slog.DiscardHandler), nil)}}
+	b := &Broker{Homes: homes.New(idleCluster{}, nil, nil, slog.New(slog.DiscardHandler), nil)}
 	t.Cleanup(b.Homes.Close)
 	q := &Queue{Queue: catalog.Queue{Name: "q", Topic: "/local/q", Incarnation: 9}}
 	b.recent.note(q.topicKey, 1, 100)

@@ -9,7 +9,7 @@ import (
 	"sqsgate/internal/native"
 )
 
-// Names converts between queue names, ARNs and topics. The fields are those of gateway.Options.
+// Names converts between queue names, ARNs and topics. Database is an absolute path, and QueueRoot is relative to it.
 type Names struct {
 	Database, QueueRoot, DefaultConsumer string
 	Region, Account                      string

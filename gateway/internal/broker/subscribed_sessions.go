@@ -29,10 +29,10 @@ type firstSubscribes struct {
 // ReserveSessions rejects the first subscription of an SNS topic if the loaded topic would use up the sessions of sends.
 // Further subscriptions keep no session. Call done when the subscription is stored, or has failed.
 func (b *Broker) ReserveSessions(ctx context.Context, topic string) (done func(), err error) {
-	if b.conn == nil || len(b.Catalog.SNS().List(entry.SubscriptionsOf(topic), "", 1)) > 0 {
+	if len(b.Catalog.SNS().List(entry.SubscriptionsOf(topic), "", 1)) > 0 {
 		return func() {}, nil
 	}
-	limit := b.conn.SessionLimit(ctx)
+	limit := b.opts.Conn.SessionLimit(ctx)
 	if limit <= 0 {
 		return func() {}, nil
 	}

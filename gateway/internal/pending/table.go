@@ -45,8 +45,6 @@ type Table struct {
 	queues, topics map[string]*Entry
 
 	mu sync.Mutex
-	// suspended is true from Suspend until the next attempt.
-	suspended bool
 	// reached holds the catalog names of the queues, SNS topics and subscriptions that an attempt has created or found.
 	reached map[string]bool
 	// stuckSince is the time of the first failed attempt since the last progress or outage, or zero.
@@ -106,26 +104,11 @@ func (t *Table) Topic(name string) *Entry { return t.topics[name] }
 func (t *Table) ExpectAll() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.expectAllLocked()
-}
 
-func (t *Table) expectAllLocked() {
-	t.suspended = false
 	t.stuckSince = time.Time{}
 	clear(t.reached)
 	for _, e := range t.entries {
 		e.pendingUntil.Store(stillPending)
-	}
-}
-
-// Suspend is for a caller that may never apply the declarations. No entry is pending until the next attempt begins.
-func (t *Table) Suspend() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-
-	t.suspended = true
-	for _, e := range t.entries {
-		e.Settle()
 	}
 }
 
@@ -146,9 +129,6 @@ func (t *Table) beginAttempt() {
 	defer t.mu.Unlock()
 
 	t.attemptBegan = time.Now()
-	if t.suspended {
-		t.expectAllLocked()
-	}
 }
 
 func (t *Table) endAttempt() {

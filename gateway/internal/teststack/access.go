@@ -19,7 +19,6 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/movetask"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/audit"
 	"sqsgate/internal/testcheck"
@@ -55,13 +54,9 @@ func withAccessControl(t testing.TB, mode string, keys []sigv4.Key, changes ...f
 	testcheck.Must(t, err)
 
 	return Options{Log: new(testcheck.Log), Gateway: func(o *gateway.Options) {
-		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog})
-		testcheck.Must(t, err)
-
 		o.Auth = verifier
 		o.Policies = mode
 		o.Registerer = prometheus.NewRegistry()
-		o.MoveTasks = tasks
 		for _, change := range changes {
 			change(o)
 		}

@@ -99,12 +99,8 @@ func (f *Fleet) Add(name string) {
 // StartWithTasks starts a gateway that runs move tasks and replays. It does not append the gateway to [Fleet.All].
 func (f *Fleet) StartWithTasks(name string) *FleetMember {
 	f.T.Helper()
-	opts := f.stackOptions()
-	var tasks taskRunner
-	tasks.configure(f.T, &opts, nil)
-
-	m := f.start(name, opts)
-	tasks.start(m.Stack)
+	m := f.start(name, f.stackOptions())
+	m.RunTasks()
 	return m
 }
 

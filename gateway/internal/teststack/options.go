@@ -3,6 +3,7 @@ package teststack
 import (
 	"bytes"
 	"io"
+	"log/slog"
 	"time"
 
 	"sqsgate/consumer"
@@ -40,7 +41,8 @@ type Options struct {
 	// Join puts the gateway into cluster mode. Most tests use a [Fleet] instead.
 	Join func(conn *ydb.Conn) *homes.Homes
 
-	beforeCall func() // called before each call over Link
+	beforeCall func()       // called before each call over Link
+	taskLog    *slog.Logger // of move tasks and replays; nil discards
 }
 
 // WithQuotas returns options that enforce the topics' write quotas, and give SNS deliveries that much memory.

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/gateway"
-	"sqsgate/gateway/movetask"
 	"sqsgate/internal/testcheck"
 )
 
@@ -42,38 +40,19 @@ func (s *Stack) FailAll(queue string) {
 // RunWithTasks is like [Run] for a gateway that runs move tasks and replays. They write to log.
 func RunWithTasks(t *testing.T, opts Options, log *testcheck.Log, test func(t *testing.T, s *Stack)) {
 	t.Helper()
-	var tasks taskRunner
-	tasks.configure(t, &opts, slog.New(slog.NewTextHandler(log, nil)))
+	opts.taskLog = slog.New(slog.NewTextHandler(log, nil))
 
 	Run(t, opts, func(t *testing.T, s *Stack) {
-		tasks.start(s)
+		s.RunTasks()
 		test(t, s)
 	})
 }
 
-// taskRunner runs the move tasks and replays of one gateway.
-type taskRunner struct{ runner *movetask.Runner }
-
-// configure extends opts so that they create the runner. log may be nil.
-func (r *taskRunner) configure(t testing.TB, opts *Options, log *slog.Logger) {
-	earlier := opts.Gateway
-	opts.Gateway = func(o *gateway.Options) {
-		if earlier != nil {
-			earlier(o)
-		}
-
-		var err error
-		r.runner, err = movetask.New(movetask.Options{Catalog: o.Catalog, Logger: log})
-		testcheck.Must(t, err)
-		o.MoveTasks = r.runner
-	}
-}
-
-// start runs the tasks until the test ends.
-func (r *taskRunner) start(s *Stack) {
+// RunTasks runs the gateway's move tasks and replays until the test ends.
+func (s *Stack) RunTasks() {
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- r.runner.Run(ctx, s.Server.Mover()) }()
+	go func() { done <- s.Server.RunMoveTasks(ctx) }()
 
 	s.T.Cleanup(func() {
 		stop()

@@ -1,6 +1,7 @@
 package teststack
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -60,17 +61,11 @@ func New(t testing.TB, opts Options) *Stack {
 	server := opts.topicServer(t)
 	conn := opts.connect(t, server)
 
-	o := gateway.Options{Logger: opts.logger(t)}
-	testcheck.Must(t, o.Connect(opts.backend(conn)))
-	s := &Stack{T: t, Catalog: o.Catalog, Consumer: o.Consumer, Pool: o.Pool, Conn: conn, Control: server.Control}
-
-	if opts.Gateway != nil {
-		opts.Gateway(&o)
-	}
-	var err error
-	s.Server, err = gateway.New(o)
+	o := opts.gateway(t, conn)
+	front, err := gateway.New(o)
 	testcheck.Must(t, err)
 
+	s := &Stack{T: t, Server: front, Catalog: front.Catalog(), Consumer: front.Consumer(), Pool: front.Pool(), Conn: conn, Control: server.Control}
 	s.Metrics = o.Registerer
 	s.Handler = s.Server.Handler()
 	s.URL = "http://127.0.0.1:9324"
@@ -137,24 +132,36 @@ func (o Options) connect(t testing.TB, server *testserver.Server) *ydb.Conn {
 	})
 }
 
-func (o Options) backend(conn *ydb.Conn) gateway.BackendOptions {
-	backend := gateway.BackendOptions{Conn: conn}
+// gateway returns the options of the stack's gateway.
+func (o Options) gateway(t testing.TB, conn *ydb.Conn) gateway.Options {
+	// The components keep this logger if a test replaces the gateway's.
+	log := o.logger(t)
+	g := gateway.Options{Conn: conn, Logger: log}
+	g.Catalog.Logger = log
+	g.Pool.Logger = log
+	g.Consumer.Logger = log
+	g.MoveTasks.Logger = cmp.Or(o.taskLog, slog.New(slog.DiscardHandler))
+
 	if o.Join != nil {
-		backend.Join = func(*catalog.Catalog) (*homes.Homes, error) { return o.Join(conn), nil }
+		g.Join = func(<-chan struct{}) (*homes.Homes, error) { return o.Join(conn), nil }
 	}
 
 	if o.Catalog != nil {
-		o.Catalog(&backend.Catalog)
+		o.Catalog(&g.Catalog)
 	}
 
 	if o.Consumer != nil {
-		o.Consumer(&backend.Consumer)
+		o.Consumer(&g.Consumer)
 	}
 
 	if o.Pool != nil {
-		o.Pool(&backend.Pool)
+		o.Pool(&g.Pool)
 	}
-	return backend
+
+	if o.Gateway != nil {
+		o.Gateway(&g)
+	}
+	return g
 }
 
 // runCatalog runs the catalog until the test ends, and then shuts the whole gateway down.
@@ -169,7 +176,7 @@ func (s *Stack) runCatalog(t testing.TB) {
 		defer cancel()
 
 		s.Server.EndWaits()
-		err := errors.Join(s.Pool.Close(ctx), s.Consumer.Close(ctx))
+		err := s.Server.Close(ctx)
 		stop()
 		if err := errors.Join(err, <-done, s.Conn.Close(ctx)); err != nil {
 			t.Error(err)
@@ -180,7 +187,7 @@ func (s *Stack) runCatalog(t testing.TB) {
 // Restart stops the gateway gracefully, and starts one with the default options on its [Options.SharedServer].
 func (s *Stack) Restart(t *testing.T, server *testserver.Server) *Stack {
 	t.Helper()
-	testcheck.Must(t, errors.Join(s.Pool.Close(t.Context()), s.Consumer.Close(t.Context())))
+	testcheck.Must(t, s.Server.Close(t.Context()))
 	s.StopCatalog()
 
 	return New(t, Options{SharedServer: server, Log: new(testcheck.Log)})

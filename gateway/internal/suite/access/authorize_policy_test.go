@@ -21,7 +21,6 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/movetask"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
@@ -266,11 +265,10 @@ func TestPoliciesApplyToIndirectPaths(t *testing.T) {
 
 func TestRestrictedTaskSparesFormerSources(t *testing.T) {
 	t.Parallel()
-	var runner *movetask.Runner
-	teststack.Run(t, teststack.WithPolicies(t, "off", func(o *gateway.Options) { runner = o.MoveTasks }), func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.WithPolicies(t, "off"), func(t *testing.T, s *teststack.Stack) {
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
-		running.Go(func() { testcheck.Must(t, runner.Run(ctx, s.Server.Mover())) })
+		running.Go(func() { testcheck.Must(t, s.Server.RunMoveTasks(ctx)) })
 		defer running.Wait()
 		defer stop()
 		s.StoreQueue("shop-dead")

@@ -18,7 +18,6 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/movetask"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/testcheck"
 )
@@ -169,15 +168,8 @@ func TestPrincipal(t *testing.T) {
 // they exist. Lists omit them.
 func TestQueuesOfAKey(t *testing.T) {
 	t.Parallel()
-	var actions []string
-	s := authStack(t, func(o *gateway.Options) {
-		runner, err := movetask.New(movetask.Options{Catalog: o.Catalog})
-		testcheck.Must(t, err)
-		o.MoveTasks = runner
-		server, err := gateway.New(*o)
-		testcheck.Must(t, err)
-		actions = server.Actions()
-	})
+	s := authStack(t, nil)
+	actions := s.Server.Actions()
 	for _, name := range []string{"orders-1", "orders-2", "bills-1"} {
 		signedCall(s, "ADMIN", "CreateQueue", object{"QueueName": name})
 	}
@@ -250,12 +242,7 @@ func TestEmptyListsAllowNothing(t *testing.T) {
 // create a queue by using it.
 func TestPermissionsOfEachOperation(t *testing.T) {
 	t.Parallel()
-	s := authStack(t, func(o *gateway.Options) {
-		o.AutoCreateQueues = true
-		runner, err := movetask.New(movetask.Options{Catalog: o.Catalog})
-		testcheck.Must(t, err)
-		o.MoveTasks = runner
-	})
+	s := authStack(t, func(o *gateway.Options) { o.AutoCreateQueues = true })
 	arn := func(name string) string { return "arn:aws:sqs:us-east-1:000000000000:" + name }
 	redrive := func(target string) object {
 		return object{"RedrivePolicy": `{"deadLetterTargetArn":"` + arn(target) + `","maxReceiveCount":1}`}

@@ -13,7 +13,6 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/movetask"
 	"sqsgate/internal/testcheck"
 )
 
@@ -92,11 +91,7 @@ func TestSQSActionSignedForSTS(t *testing.T) {
 
 func TestMoveTaskARNOfAnotherAccount(t *testing.T) {
 	t.Parallel()
-	s := teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) {
-		var err error
-		o.MoveTasks, err = movetask.New(movetask.Options{Catalog: o.Catalog})
-		testcheck.Must(t, err)
-	}})
+	s := teststack.Serve(t, teststack.Options{})
 	s.CreateQueue("dead", nil)
 	const missing = "The resource that you specified for the SourceArn parameter doesn't exist."
 	for name, want := range map[string]string{

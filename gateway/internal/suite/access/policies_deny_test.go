@@ -246,11 +246,8 @@ func TestOnlyADenyOfTheRecordedAccountPreventsItsChange(t *testing.T) {
 		teststack.Statement("Allow", `{"AWS":`+otherUser+`}`, "*"):                                              false,
 	} {
 		for _, mode := range []string{"off", "audit", "deny", "enforce"} {
-			var options auth.Options
-			keep := func(o *gateway.Options) {
-				options = auth.Options{Catalog: o.Catalog, Policies: o.Policies, Account: o.Account}
-			}
-			teststack.Run(t, teststack.WithPolicies(t, mode, keep), func(t *testing.T, s *teststack.Stack) {
+			teststack.Run(t, teststack.WithPolicies(t, mode), func(t *testing.T, s *teststack.Stack) {
+				options := auth.Options{Catalog: s.Catalog, Policies: mode}
 				attributes := teststack.Attributes{"Policy": teststack.Policy(statement)}
 				replacing := teststack.Attributes{"Policy": ""}
 				check := func(queue, topic teststack.Attributes, want string) {

@@ -15,7 +15,6 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/movetask"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
@@ -114,11 +113,7 @@ func runSharing(t *testing.T, seed uint64, hits *testfault.Hits) {
 
 	verifier, err := sigv4.New(sigv4.Options{OtherServices: []string{"sns"}, Keys: w.generateKeys()})
 	testcheck.Must(t, err)
-	var runner *movetask.Runner
-	p := teststack.WithPolicies(t, mode, func(o *gateway.Options) {
-		o.Auth = verifier
-		runner = o.MoveTasks
-	})
+	p := teststack.WithPolicies(t, mode, func(o *gateway.Options) { o.Auth = verifier })
 	w.addsConsumers = seed%4 < 2
 	p.Catalog = func(o *catalog.Options) { o.AutoCreateConsumer = w.addsConsumers }
 	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
@@ -126,7 +121,7 @@ func runSharing(t *testing.T, seed uint64, hits *testfault.Hits) {
 		w.stack = s
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
-		running.Go(func() { testcheck.Must(t, runner.Run(ctx, s.Server.Mover())) })
+		running.Go(func() { testcheck.Must(t, s.Server.RunMoveTasks(ctx)) })
 		defer running.Wait()
 		defer stop()
 		w.note("policies: %s; lookups add consumers: %t", mode, w.addsConsumers)

@@ -185,11 +185,11 @@ func TestJournalIsDroppedAfterARestart(t *testing.T) {
 				var removed atomic.Int64
 				other, err := catalog.New(catalog.Options{
 					Topics: s.Conn.Topics(), Scheme: s.Conn.Scheme(),
-					RemoveState: func(ctx context.Context, _ catalog.Queue) error {
+					Journals: oneJournal{journal, func(ctx context.Context) error {
 						removed.Add(1)
 						resp, err := s.Conn.Topics().DropTopic(ctx, &Ydb_Topic.DropTopicRequest{Path: journal})
 						return ydb.Operation(resp.GetOperation(), err, nil)
-					},
+					}},
 				})
 				testcheck.Must(t, err)
 				ctx, cancel := context.WithCancel(t.Context())
@@ -210,3 +210,13 @@ func TestJournalIsDroppedAfterARestart(t *testing.T) {
 		})
 	}
 }
+
+// oneJournal implements catalog.Journals for a database whose only queue has a journal already.
+type oneJournal struct {
+	path   string
+	remove func(context.Context) error
+}
+
+func (j oneJournal) Create(context.Context, catalog.Queue) error       { return nil }
+func (j oneJournal) Path(catalog.Queue) string                         { return j.path }
+func (j oneJournal) Remove(ctx context.Context, _ catalog.Queue) error { return j.remove(ctx) }

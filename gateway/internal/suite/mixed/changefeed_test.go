@@ -10,9 +10,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
-	"sqsgate/gateway"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/movetask"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
@@ -29,12 +27,7 @@ func rejectBelow(prefix string, methods ...string) func(topicd.Passing) topicd.F
 
 func TestChangefeedIsAQueue(t *testing.T) {
 	t.Parallel()
-	withTasks := teststack.Options{Gateway: func(o *gateway.Options) {
-		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog})
-		testcheck.Must(t, err)
-		o.MoveTasks = tasks
-	}}
-	teststack.Run(t, withTasks, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		const name, topic = "shop/orders/feed", "/local/shop/orders/feed"
 		s.AddChangefeed(topic)
 		testcheck.Must(t, s.Control.AppendChangefeed(topic, 0, []byte(`{"key":[1]}`), []byte(`{"key":[2]}`)))

@@ -82,14 +82,12 @@ func deploy(t *testing.T, latency time.Duration) *deployment {
 }
 
 func (d *deployment) startGateway() {
-	var o gateway.Options
-	testcheck.Must(d.t, o.Connect(gateway.BackendOptions{Conn: d.server.Conn}))
-	front, err := gateway.New(o)
+	front, err := gateway.New(gateway.Options{Conn: d.server.Conn})
 	testcheck.Must(d.t, err)
 
 	background := context.WithoutCancel(d.t.Context())
 	stopCatalog := spawn(background, func(ctx context.Context) {
-		if err := o.Catalog.Run(ctx); err != nil {
+		if err := front.Catalog().Run(ctx); err != nil {
 			d.t.Errorf("the catalog failed: %v", err)
 		}
 	})
@@ -97,7 +95,7 @@ func (d *deployment) startGateway() {
 		ctx, cancel := context.WithTimeout(background, time.Minute)
 		defer cancel()
 		defer stopCatalog()
-		testcheck.Must(d.t, errors.Join(o.Pool.Close(ctx), o.Consumer.Close(ctx)))
+		testcheck.Must(d.t, front.Close(ctx))
 	}
 
 	p := &ports{topic: testpipe.Listen(), sqs: front.Handler()}

@@ -5,10 +5,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"sqsgate/gateway"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/movetask"
-	"sqsgate/internal/testcheck"
 )
 
 // Release 0.6 ignores a redrive policy with the self-hosted spelling, so that one must not be stored.
@@ -19,11 +16,7 @@ func TestARNsOfASelfHostedYDB(t *testing.T) {
 		deadARN = "yrn:ya:sqs:ru-central1::/v1/6//local/4/dead/16/ydb-sqs-consumer"
 		stored  = "yrn:yc:ymq:ru-central1::/v1/6//local/4/dead/16/ydb-sqs-consumer"
 	)
-	s := teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) {
-		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog})
-		testcheck.Must(t, err)
-		o.MoveTasks = tasks
-	}})
+	s := teststack.Serve(t, teststack.Options{})
 
 	dead := s.CreateQueue("dead", object{"RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["` + workARN + `"]}`})
 	redrive := object{"RedrivePolicy": `{"deadLetterTargetArn":"` + deadARN + `","maxReceiveCount":1}`}

@@ -5,9 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/gateway"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/movetask"
 	"sqsgate/internal/testcheck"
 )
 
@@ -47,12 +45,7 @@ func TestSuffixOfAConsumerAloneMakesNoFIFOQueue(t *testing.T) {
 }
 
 func TestReceiveOnlyQueueRejectsAllWrites(t *testing.T) {
-	withTasks := teststack.Options{Gateway: func(o *gateway.Options) {
-		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog})
-		testcheck.Must(t, err)
-		o.MoveTasks = tasks
-	}}
-	teststack.Run(t, withTasks, func(_ *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
 		const name, rejected, why = "events@c.fifo", http.StatusBadRequest, "receive-only"
 		dead := s.CreateQueue("dead.fifo", object{"FifoQueue": "true"})
 		q := s.CreateQueue(name, object{"FifoQueue": "true"})

@@ -18,7 +18,7 @@ func TestResetMakesEntriesPendingAgain(t *testing.T) {
 		failToDeclare(s, queuesFile("twice", "twice")) // The reset must forget this failure.
 		testcheck.Elapse(stuckLimit)
 
-		testcheck.Must(t, s.Server.ClearBeforeDeclaring(t.Context()))
+		testcheck.Must(t, s.Server.Clear(t.Context()))
 		lookup := getURL(s, "shop-jobs")
 		publish := startRequest(s, publishEvent(s))
 		testcheck.Elapse(time.Second)
@@ -37,45 +37,13 @@ func TestFailedResetIsAFailedAttempt(t *testing.T) {
 		s.Control.Intercept(teststack.FailCalls("ListDirectory", ""))
 		ctx, cancel := context.WithTimeout(t.Context(), requestTimeout)
 		defer cancel()
-		if s.Server.ClearBeforeDeclaring(ctx) == nil {
+		if s.Server.Clear(ctx) == nil {
 			t.Fatal("the reset succeeded, want an error")
 		}
 
 		getURL(s, "shop-jobs").want(503, notApplied).after(0)
 		testcheck.Elapse(stuckLimit)
 		getURL(s, "shop-jobs").want(400, missing)
-	})
-}
-
-func TestClientsCreateDeclaredEntriesAfterClear(t *testing.T) {
-	t.Parallel()
-	teststack.Run(t, awaiting(shopFile()), func(t *testing.T, s *teststack.Stack) {
-		s.Declare(shopFile())
-		testcheck.Must(t, s.Server.Clear(t.Context()))
-
-		getURL(s, "shop-jobs").want(400, missing)
-		s.CreateQueue("shop-jobs", nil)
-		getAttribute(s, "shop-jobs", "All").want(200, "VisibilityTimeout")
-		s.CallSNS("CreateTopic", "Name", "shop-events")
-		s.WantSNS(publishEvent(s), "200")
-	})
-}
-
-func TestEntriesArePendingOnceTheirDeclarationFollowsClear(t *testing.T) {
-	t.Parallel()
-	file := queuesFile("first", "refused", "last")
-	teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
-		s.Declare(file)
-		testcheck.Must(t, s.Server.Clear(t.Context()))
-
-		refuseQueue(s, "refused")
-		failToDeclare(s, file)
-		getURL(s, "last").want(503, notApplied)
-
-		// Only the first attempt after Clear starts afresh.
-		testcheck.Elapse(stuckLimit)
-		failToDeclare(s, file)
-		getURL(s, "last").want(400, missing)
 	})
 }
 
@@ -90,7 +58,7 @@ func TestResetEndsThePollsOfDeclaredQueuesWithoutMessages(t *testing.T) {
 
 		declared := []*runningRequest{poll("shop-jobs"), poll("shop-dead")}
 		undeclared := poll("other")
-		testcheck.Must(t, s.Server.ClearBeforeDeclaring(t.Context()))
+		testcheck.Must(t, s.Server.Clear(t.Context()))
 		s.Declare(shopFile())
 		s.Send("shop-jobs", "for the next test")
 
@@ -135,7 +103,7 @@ func TestNoRequestFindsADeclaredEntryMissingDuringAReset(t *testing.T) {
 				s.Declare(file)
 
 				cleared := make(chan error, 1)
-				time.AfterFunc(10*time.Millisecond, func() { cleared <- s.Server.ClearBeforeDeclaring(t.Context()) })
+				time.AfterFunc(10*time.Millisecond, func() { cleared <- s.Server.Clear(t.Context()) })
 				var running []*runningRequest
 				for len(cleared) == 0 && len(running) < 1000 {
 					running = append(running, startRequest(s, request(s)))

@@ -6,20 +6,14 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/gateway"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/movetask"
 	"sqsgate/internal/testcheck"
 )
 
 // The expected texts are AWS's verbatim responses, recorded in October 2026.
 func TestResponsesAsRecorded(t *testing.T) {
 	t.Parallel()
-	s := teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) {
-		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog}) // no runner executes the tasks
-		testcheck.Must(t, err)
-		o.MoveTasks = tasks
-	}})
+	s := teststack.Serve(t, teststack.Options{})
 	arn := func(name string) string { return "arn:aws:sqs:us-east-1:000000000000:" + name }
 	policy := func(name string) string {
 		return fmt.Sprintf(`{"deadLetterTargetArn":"%s","maxReceiveCount":"2"}`, arn(name))

@@ -12,9 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/gateway"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/movetask"
 	"sqsgate/internal/testcheck"
 )
 
@@ -48,11 +46,7 @@ var everyAction = map[string]string{
 // No request makes a gateway panic, fail, or respond outside the protocol.
 func FuzzServeHTTP(f *testing.F) {
 	ctx := context.Background()
-	s := teststack.New(f, teststack.Options{Gateway: func(o *gateway.Options) {
-		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog})
-		testcheck.Must(f, err)
-		o.MoveTasks = tasks
-	}})
+	s := teststack.New(f, teststack.Options{})
 	call := func(action, body string) {
 		r := httptest.NewRequestWithContext(ctx, http.MethodPost, "http://sqs.test/", strings.NewReader(body))
 		r.Header.Set("X-Amz-Target", "AmazonSQS."+action)

@@ -10,8 +10,6 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/codec"
-	"sqsgate/gateway"
-	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
@@ -58,11 +56,10 @@ func TestTenThousandQueues(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	const queues = 10000
-	var known *catalog.Catalog
-	s := teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) { known = o.Catalog }})
+	s := teststack.Serve(t, teststack.Options{})
 	s.Call("ListQueues", object{}) // the catalog has been read
 	fill(s, queues)
-	testcheck.Eventually(t, 10*time.Second, "all queues are known", func() bool { return len(known.List("", "", queues+1)) == queues })
+	testcheck.Eventually(t, 10*time.Second, "all queues are known", func() bool { return len(s.Catalog.List("", "", queues+1)) == queues })
 
 	got := s.Call("ListQueues", object{})
 	if urls, _ := got["QueueUrls"].([]any); len(urls) != 1000 || got["NextToken"] != nil {
@@ -83,18 +80,17 @@ func TestTenThousandQueues(t *testing.T) {
 	// A loaded catalog is still listed while its topic is unreachable.
 	s.Control.Fail("StreamRead", 1000, Ydb.StatusIds_UNAVAILABLE)
 	s.Control.KillSessions(teststack.CatalogTopic)
-	testcheck.Eventually(t, 10*time.Second, "the log is lost", func() bool { return known.Ready() != nil })
+	testcheck.Eventually(t, 10*time.Second, "the log is lost", func() bool { return s.Catalog.Ready() != nil })
 	if names, _ := pages(s, "ListQueues", "QueueUrls", object{"MaxResults": 1000}); len(names) != queues {
 		t.Errorf("%d names while the log is out of reach", len(names))
 	}
 }
 
 func BenchmarkListSources(b *testing.B) {
-	var known *catalog.Catalog
-	s := teststack.Serve(b, teststack.Options{Gateway: func(o *gateway.Options) { known = o.Catalog }})
+	s := teststack.Serve(b, teststack.Options{})
 	s.Call("ListQueues", object{})
 	fill(s, 10000)
-	for len(known.List("", "", 10001)) < 10000 {
+	for len(s.Catalog.List("", "", 10001)) < 10000 {
 		s.Call("ListQueues", object{})
 	}
 	for b.Loop() {

@@ -1,7 +1,6 @@
 package sqs_test
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"maps"
@@ -20,7 +19,6 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/movetask"
 	"sqsgate/internal/testcheck"
 )
 
@@ -90,7 +88,6 @@ type player struct {
 // open starts a fresh gateway for the directives that follow.
 func (p *player) open(t *testing.T, option string) {
 	t.Helper()
-	var moves *movetask.Runner
 	s := teststack.New(t, teststack.Options{Gateway: func(o *gateway.Options) {
 		switch option {
 		case "", "default":
@@ -101,19 +98,9 @@ func (p *player) open(t *testing.T, option string) {
 		default:
 			t.Fatalf("there is no option %q", option)
 		}
-		var err error
-		moves, err = movetask.New(movetask.Options{Catalog: o.Catalog})
-		testcheck.Must(t, err)
-		o.MoveTasks = moves
 	}})
 	p.handler = s.Handler
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- moves.Run(ctx, s.Server.Mover()) }()
-	t.Cleanup(func() {
-		cancel()
-		testcheck.Must(t, <-done)
-	})
+	s.RunTasks()
 }
 
 // play runs one directive.
