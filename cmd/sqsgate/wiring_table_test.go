@@ -82,7 +82,7 @@ func storeWirings() []wiring {
 			"store.opts.Database":                "/shop",
 			"conn.database":                      "/shop",
 			"catalog.opts.Database":              "/shop",
-			"catalog.names.database":             "/shop",
+			"catalog.names.Database":             "/shop",
 			"catalog.server.database":            "/shop",
 			"server.broker.Names.Database":       "/shop",
 			"consumer.opts.Database":             "/shop",
@@ -140,7 +140,7 @@ func queueWirings() []wiring {
 	return []wiring{
 		{flags: "--queue-root=team", want: fields{
 			"catalog.opts.QueueRoot":                "team",
-			"catalog.names.root":                    "/local/team",
+			"catalog.names.Root":                    "/local/team",
 			"catalog.server.root":                   "/local/team",
 			"server.broker.Names.QueueRoot":         "team",
 			"server.guard.Policies.names.QueueRoot": "team",
@@ -148,14 +148,14 @@ func queueWirings() []wiring {
 		}},
 		{flags: "--state-root=state", want: fields{
 			"catalog.opts.StateRoot":  "state",
-			"catalog.names.state":     "/local/state",
+			"catalog.names.State":     "/local/state",
 			"consumer.opts.StateRoot": "state",
 			"store.opts.State":        "/local/state",
 			"store.opts.Private":      "/local/state",
 		}},
 		{flags: "--consumer=reader", want: fields{
 			"catalog.opts.Consumer":                       "reader",
-			"catalog.names.consumer":                      "reader",
+			"catalog.names.Consumer":                      "reader",
 			"server.broker.Names.DefaultConsumer":         "reader",
 			"server.guard.Policies.names.DefaultConsumer": "reader",
 			"store.opts.PrivateServes":                    "@reader",
@@ -270,10 +270,10 @@ func apiWirings() []wiring {
 
 func limitWirings() []wiring {
 	return []wiring{
-		{flags: "--limits-queues=11", want: fields{"catalog.limits.Queues": 11}},
-		{flags: "--limits-partitions-per-queue=12", want: fields{"catalog.limits.PartitionsPerQueue": 12}},
-		{flags: "--limits-partitions=13", want: fields{"catalog.limits.Partitions": 13}},
-		{flags: "--limits-name-depth=3", want: fields{"catalog.limits.NameDepth": 3}},
+		{flags: "--limits-queues=11", want: fields{"catalog.quota.limits.Queues": 11}},
+		{flags: "--limits-partitions-per-queue=12", want: fields{"catalog.quota.limits.PartitionsPerQueue": 12}},
+		{flags: "--limits-partitions=13", want: fields{"catalog.quota.limits.Partitions": 13}},
+		{flags: "--limits-name-depth=3", want: fields{"catalog.quota.limits.NameDepth": 3}},
 		{flags: "--limits-delayed-messages=200001", want: fields{"consumer.aside.budget.limit": 200001}},
 		{flags: "--limits-deduplication-bytes=17MiB", want: fields{"consumer.opts.DeduplicationBytes": 17 << 20}},
 		{flags: "--limits-delivery-bytes=34MiB", want: fields{
@@ -314,7 +314,7 @@ func securityWirings() []wiring {
 			"server.guard.callers.use.TEAM.limits.RequestsPerSecond": 5,
 			"server.guard.callers.use.TEAM.limits.RequestBytes":      9 << 20,
 			"server.guard.callers.use.TEAM.limits.Queues":            6,
-			"catalog.restricted":                                     true,
+			"catalog.resolver.restricted":                            true,
 		}},
 		{flags: "--auth-keys-file=$DIR/keys-file.yaml", base: withKeys, want: fields{
 			"server.guard.callers.use.FILE.limits.Queues": 7,
