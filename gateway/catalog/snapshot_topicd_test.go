@@ -17,6 +17,7 @@ func TestSnapshotIsRewrittenBeforeRetentionRemovesIt(t *testing.T) {
 		s := newServer(t)
 		c := s.admitted("@a", func(o *catalog.Options) { o.RefreshInterval = 1000 * time.Hour })
 		s.create(c.Catalog, "q")
+		testcheck.Elapse(time.Second) // for the record of the format level
 		wantSnapshots := func(when string, within time.Duration, want int64) {
 			t.Helper()
 			before := s.logEnd()
