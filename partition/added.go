@@ -30,7 +30,7 @@ const (
 func (t *topic) awaitAdded(ctx context.Context) error {
 	since := time.Now().Add(-layoutAge)
 	for failures := 0; !t.checkedSince(since); failures++ {
-		err := t.checkLayout(ctx, since)
+		err := t.checkLayout(ctx, func() bool { return t.checkedSince(since) })
 		switch {
 		case err == nil:
 			continue
@@ -62,7 +62,8 @@ func (t *topic) checkAhead() {
 	ctx, cancel := context.WithTimeout(context.Background(), layoutAge)
 	t.pool.running.spawn(func() {
 		defer cancel()
-		_ = t.checkLayout(ctx, since) // If the failure lasts, a write repeats the check and reports it.
+		// If the failure lasts, a write repeats the check and reports it.
+		_ = t.checkLayout(ctx, func() bool { return t.checkedSince(since) })
 	})
 	t.pool.running.spawn(func() {
 		select {
@@ -82,16 +83,16 @@ func (t *topic) checkedSince(since time.Time) bool {
 }
 
 // checkLayout describes the topic, and refreshes the partition map if the topic has gained partitions or is missing.
-// Concurrent callers share one check. The check asks for no statistics, so a tablet that is down does not block the
-// writes to other partitions.
-func (t *topic) checkLayout(ctx context.Context, since time.Time) error {
+// Concurrent callers share one check: fresh reports whether that of another caller suffices. The check asks for no
+// statistics, so a tablet that is down does not block the writes to other partitions.
+func (t *topic) checkLayout(ctx context.Context, fresh func() bool) error {
 	select {
 	case t.checking <- struct{}{}:
 		defer func() { <-t.checking }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if t.checkedSince(since) {
+	if fresh() {
 		return nil
 	}
 
@@ -103,7 +104,7 @@ func (t *topic) checkLayout(ctx context.Context, since time.Time) error {
 	if err != nil && classify(err) != failureGone {
 		return err
 	}
-	if err != nil || len(d.Partitions) > len(seen.All()) {
+	if err != nil || len(d.Partitions) > len(seen.All()) || t.checkIdentity(ydb.TopicID(d.Topic.GetSelf())) != nil {
 		_, err = t.refresh(ctx, seen)
 		return err
 	}

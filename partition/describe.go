@@ -115,9 +115,14 @@ func (t *topic) runDescribe(ctx context.Context, d *description) {
 	}
 	found, err := t.describeOnce(ctx)
 	m := found.m
-	gone := err != nil && classify(err) == failureGone
-	if gone {
+	switch {
+	case err == nil:
+		err = t.checkIdentity(m.topicID)
+	case classify(err) == failureGone:
 		err = fmt.Errorf("%w: %w", ErrTopicGone, err)
+	}
+	gone := errors.Is(err, ErrTopicGone)
+	if gone {
 		t.end(err)
 	}
 	t.mu.Lock()
@@ -186,6 +191,7 @@ func (t *topic) describeOnce(ctx context.Context) (described, error) {
 		return described{}, fmt.Errorf("describing %s: %w", t.path, err)
 	}
 	m.lastWrites = lastWrites
+	m.codecs = d.Topic.GetSupportedCodecs().GetCodecs()
 	m.topicID = ydb.TopicID(d.Topic.GetSelf())
 
 	return described{

@@ -25,6 +25,7 @@ type Options struct {
 	// Application means that the pool belongs to a Topic API application, not to a gateway. Queues can then tell its
 	// messages from SQS sends by their producer IDs. It uses at most two sessions per partition, because they share the
 	// application's connection. A message that the server skips as a duplicate succeeds at once, with the offset -1.
+	// It also notices a recreated topic (ErrReplaced), and sends no more of a call's messages once one has failed.
 	Application bool
 	// NewIDs limits how many sessions may be registering a new producer ID at once, which is expensive for a YDB
 	// cluster. A session counts until it opens, but for at most a second. A failed one counts for the whole second.

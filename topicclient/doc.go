@@ -19,14 +19,14 @@
 // For throughput, pass many messages to one call, or call Write from many goroutines, whose messages share requests.
 //
 // A Writer puts each group into the partition that a gateway chooses for it, and keeps the group's order through splits
-// and reconnections. It has at most two write sessions for each partition, which is enough to make a saturated partition
-// split. Every session names its partition, so it cannot crash a node of YDB before 26.3.
+// and reconnections, also if the queue is recreated. It has at most two write sessions for each partition, which is enough
+// to make a saturated partition split. Every session names its partition, so it cannot crash a node of YDB before 26.3.
 //
 // A Writer keeps about half a second of a partition's write quota in flight, or one message if that is larger. The other
 // messages wait in their calls of Write, so SQS senders do not wait behind a long backlog.
 //
 // Attributes are stored in metadata. If they exceed YDB's limit of 4,096 bytes, they are stored together with the body
-// in an envelope, which is never compressed.
+// in an envelope, which is never compressed. If the topic restricts its codecs, it must then allow codec 10077.
 //
 // # Failures
 //
