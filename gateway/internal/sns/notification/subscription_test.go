@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -279,4 +280,39 @@ func FuzzEnvelope(f *testing.F) {
 			t.Errorf("raw delivery lost the data %q", data)
 		}
 	})
+}
+
+func TestHeadersThatDoNotFitAreOmittedFromACompressedRawDelivery(t *testing.T) {
+	count := codec.Attribute{Name: "count", DataType: "Number", Value: []byte("1")}
+	p := compressed(t, "\xff", WithSubject([]codec.Attribute{count}, "subject")...)
+	p.Record.Metadata = append(p.Record.Metadata, codec.Item{Key: "tenant", Value: []byte("acme")}, codec.Item{Key: "large"})
+	s := Subscription{Raw: true}
+
+	omitted := 0
+	for size := codec.MaxMetadataBytes - 200; size < codec.MaxMetadataBytes; size++ {
+		large := strings.Repeat("x", size)
+		p.Record.Metadata[len(p.Record.Metadata)-1].Value = []byte(large)
+		r := s.DeadLetter(p, Queue{FIFO: true})
+		stored := 0
+		for _, item := range r.Metadata {
+			stored += len(item.Key) + len(item.Value)
+		}
+
+		want := []codec.Attribute{count, text("large", large), text("tenant", "acme")}
+		if stored < size {
+			want = []codec.Attribute{count, text("tenant", "acme")}
+			omitted++
+			if stored+len("large")+size <= codec.MaxMetadataBytes {
+				t.Errorf("a header of %d bytes is omitted, but fits beside %d bytes", size, stored)
+			}
+		}
+
+		got, _ := codec.Encodings{}.Decode(r)
+		if got.BodyEncoding != "gzip" || stored > codec.MaxMetadataBytes || !reflect.DeepEqual(want, got.Attributes) {
+			t.Fatalf("with a header of %d bytes: got the encoding %q, %d bytes of metadata and the attributes %.20q", size, got.BodyEncoding, stored, got.Attributes)
+		}
+	}
+	if omitted == 0 || omitted == 200 {
+		t.Errorf("%d of 200 headers were omitted, want only the largest", omitted)
+	}
 }

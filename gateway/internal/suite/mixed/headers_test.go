@@ -119,22 +119,27 @@ func TestWorkerCanForwardAllHeaders(t *testing.T) {
 	})
 }
 
-// Ten headers that fill the metadata cannot stay there as attributes. The delivery then names the encoding in an eleventh.
-func TestFullHeadersDoNotFailARawDelivery(t *testing.T) {
+// Ten headers that fill the metadata do not fit there as attributes.
+func TestFullHeadersKeepTheFormOfARawDelivery(t *testing.T) {
 	t.Parallel()
-	record := teststack.GzipRecord(t, []byte{0xff})
-	for i := range 10 {
-		record.Metadata = append(record.Metadata, item(fmt.Sprint("h", i), strings.Repeat("x", 400)))
-	}
-
-	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
-		s.CreateQueue("events", nil)
-		s.CreateQueue("raw", nil)
-		s.SubscribeRaw(s.CreateSNSTopic("feed", teststack.Attributes{"YdbTopic": "events"}), "raw")
-		s.WriteRecords("/local/events", 0, "", record)
-
-		if got := teststack.Nested(receiveWithAttributes(s, "raw"), "MessageAttributes"); len(got) != 11 {
-			t.Errorf("the delivery has the attributes %q, want ten headers and BodyEncoding", slices.Sorted(maps.Keys(got)))
+	for _, body := range []string{"\xff", "text"} {
+		record := teststack.GzipRecord(t, []byte(body))
+		for i := range 10 {
+			record.Metadata = append(record.Metadata, item(fmt.Sprint("h", i), strings.Repeat("x", 400)))
 		}
-	})
+
+		teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+			s.CreateQueue("events", nil)
+			s.CreateQueue("raw", nil)
+			topic := s.CreateSNSTopic("feed", teststack.Attributes{"YdbTopic": "events"})
+			s.SubscribeRaw(topic, "raw")
+			s.WriteRecords("/local/events", 0, "", record)
+
+			got := receiveWithAttributes(s, "raw")
+			wantForms(t, []object{got}, encodedForm("gzip", record.Data))
+			if diff := cmp.Diff(receiveWithAttributes(s, "events")["MessageAttributes"], got["MessageAttributes"]); diff != "" {
+				t.Errorf("raw delivery has changed the attributes:\n%s", diff)
+			}
+		})
+	}
 }
