@@ -17,6 +17,12 @@ const returnTimeout = 5 * time.Second
 func (b *Broker) Receive(ctx context.Context, q *Queue, r consumer.ReceiveRequest) ([]consumer.Received, error) {
 	b.Catalog.NoteReceive(&q.Queue)
 
+	// DecodeBodies may have to undo the receive of any message but the first. That must happen before its visibility
+	// timeout ends, or the message can be dead-lettered although no client has seen it.
+	if q.decodesBodies && r.Visibility < returnTimeout {
+		r.Max = 1
+	}
+
 	o := b.receive(ctx, q, r)
 	emptyShortPoll := r.Wait <= 0 && o.err == nil && len(o.received) == 0
 	if emptyShortPoll && b.published.any() && b.awaitDeliveries(ctx, q) {

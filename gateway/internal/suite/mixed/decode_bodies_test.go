@@ -7,11 +7,14 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
@@ -19,6 +22,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
+	"sqsgate/topicd"
 )
 
 const lz4Codec = 10001
@@ -194,6 +198,56 @@ func TestDecodedResponseKeepsItsLimits(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A slow journal lets a short visibility timeout end before the receive of a message could be undone.
+func TestShortVisibilityTimeoutDeadLettersNoUnseenMessage(t *testing.T) {
+	t.Parallel()
+	records, forms := quotes(t, 7, 100<<10)
+	for _, timeout := range []int{0, 1} {
+		teststack.Run(t, teststack.Options{Consumer: func(o *consumer.Options) { o.MaxAnswerBytes = 2 << 20 }}, func(t *testing.T, s *teststack.Stack) {
+			queue, _ := s.CreateWithDeadLetters("", 1)
+			s.Call("SetQueueAttributes", object{"QueueUrl": queue, "Attributes": object{"YdbDecodeBodies": "true"}})
+			s.WriteRecords("/local/jobs", 0, "", records...)
+
+			defer s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+				if request, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient); request.GetWriteRequest() != nil {
+					return topicd.Fault{Delay: 1500 * time.Millisecond}
+				}
+				return topicd.Fault{}
+			})()
+
+			batches := make([][]object, len(records))
+			var workers sync.WaitGroup
+			for i := range batches {
+				workers.Go(func() { batches[i] = s.Receive(queue, object{"VisibilityTimeout": timeout, "WaitTimeSeconds": 20}) })
+				testcheck.Elapse(1200 * time.Millisecond)
+			}
+			workers.Wait()
+
+			got := slices.Concat(batches...)
+			slices.SortFunc(got, func(a, b object) int { return strings.Compare(teststack.Text(a["Body"]), teststack.Text(b["Body"])) })
+			wantForms(t, got, forms...)
+		})
+	}
+}
+
+func TestOnlyAShortVisibilityTimeoutLimitsADecodingReceive(t *testing.T) {
+	t.Parallel()
+	records, _ := quotes(t, 3, 1)
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		for i, c := range []struct {
+			decodes, timeout string
+			want             int
+		}{{"true", "4", 1}, {"true", "5", 3}, {"false", "0", 3}} {
+			name := fmt.Sprint("events", i)
+			queue := s.CreateQueue(name, object{"YdbDecodeBodies": c.decodes, "VisibilityTimeout": c.timeout})
+			s.WriteRecords("/local/"+name, 0, "", records...)
+			if got := s.Receive(queue, nil); len(got) != c.want {
+				t.Errorf("%+v: received %d messages", c, len(got))
+			}
+		}
+	})
 }
 
 func TestMessageIsNotDeliveredAsStoredForLackOfMemory(t *testing.T) {
