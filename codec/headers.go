@@ -12,8 +12,9 @@ const MaxSentAttributes = 10
 const reservedPrefix = "__"
 
 // appendHeaders adds a Topic API writer's own metadata items, its headers, to the attributes of a message. It adds
-// only what SendMessage would accept, so that a worker can forward the attributes. It takes the headers in order of
-// key, because some SDKs write them in a random order. The values alias those of the items.
+// only attributes that SendMessage would accept, but ignores the body's size, which must not hide a header from a
+// filter. It takes the headers in order of key, because some SDKs write them in a random order. The values alias those
+// of the items.
 func appendHeaders(attributes []Attribute, metadata []Item) []Attribute {
 	var headers []Item
 	for _, item := range metadata {
