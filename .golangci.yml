@@ -54,7 +54,7 @@ linters:
       # Shells own the clock; only the pure core is kept from it.
       - {linters: [forbidigo], text: 'time\.Now', path-except: 'consumer/lease/|partition/(map|hash)\.go'}
       # Tests hold tables and golden data in globals, dial without a context, and share helpers with one caller.
-      - {linters: [gochecknoglobals, noctx, unparam], path: '_test\.go|gateway/internal/teststack/'}
+      - {linters: [gochecknoglobals, noctx, unparam], path: '_test\.go|internal/testing/teststack/'}
 formatters:
   enable: [gci, gofumpt]
   settings:

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"sqsgate/cluster"
-	"sqsgate/internal/testcheck"
+	"sqsgate/cluster/members"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/ydb"
-	"sqsgate/members"
 )
 
 const evictions = "sqsgate_gateways_expelled_total"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"sqsgate/cluster/members"
 	"sqsgate/internal/ydb"
-	"sqsgate/members"
 )
 
 // restartGrace is how long a coordination node that has restarted keeps all sessions beyond their timeouts.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"sqsgate/cluster"
-	"sqsgate/internal/testcheck"
-	"sqsgate/members"
+	"sqsgate/cluster/members"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // launchNewer starts a gateway that supports only protocol 2, and that never joins.

@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"time"
 
+	"sqsgate/cluster/members"
 	"sqsgate/internal/retry"
-	"sqsgate/members"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"sqsgate/cluster"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 )
 
 // silenceLimit is the default of SilenceLimit, and a margin for the reads that notice it.

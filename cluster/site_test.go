@@ -19,11 +19,11 @@ import (
 	"google.golang.org/grpc"
 
 	"sqsgate/cluster"
+	"sqsgate/cluster/members"
 	"sqsgate/internal/retry"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/ydb"
-	"sqsgate/members"
 	"sqsgate/topicd"
 )
 

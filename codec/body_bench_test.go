@@ -3,7 +3,7 @@ package codec
 import (
 	"testing"
 
-	"sqsgate/internal/testbody"
+	"sqsgate/internal/testing/testbody"
 )
 
 func benchmarkBodies(b *testing.B, scan func(body []byte)) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"sqsgate/internal/testbody"
+	"sqsgate/internal/testing/testbody"
 )
 
 // referenceValid is ValidBody in terms of the standard library.

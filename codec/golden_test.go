@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 )
 
 // golden is a file that a real compressor produced from known data; see

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestReplacedFilterWarnsOfItsSavedScope(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestFilesWithAByteOrderMark(t *testing.T) {

@@ -3,7 +3,7 @@ package config
 import (
 	"testing"
 
-	"sqsgate/internal/testenv"
+	"sqsgate/internal/testing/testenv"
 )
 
 func TestMain(m *testing.M) {

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestAttemptTableIsBounded(t *testing.T) {

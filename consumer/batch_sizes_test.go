@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // countingBodies returns the bodies "0", "1" and so on.

@@ -9,7 +9,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/internal/clock"
-	"sqsgate/internal/testfault"
+	"sqsgate/internal/testing/testfault"
 	"sqsgate/topicd"
 )
 

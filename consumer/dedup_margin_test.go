@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // A gateway whose estimate of the server's time is wrong stores a repeat just before the five minutes end.

@@ -14,9 +14,9 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/consumer/journal"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/topicd"
 )
 

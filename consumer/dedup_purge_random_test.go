@@ -13,10 +13,10 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/internal/retry"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testfault"
-	"sqsgate/internal/testserver"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/testserver"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/topicd"
 )
 

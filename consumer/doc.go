@@ -45,7 +45,7 @@ package consumer
 //
 // # Layers
 //
-// The package has two layers. References go only down, which internal/archtest checks.
+// The package has two layers. References go only down, which internal/testing/archtest checks.
 //
 // The upper layer serves requests. Consumer holds the open queues. A Queue runs one session (session.go) at a time,
 // which watches the topology and starts an owner for each partition. The assignment (assignment.go) holds the

@@ -11,7 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/topicd"
 )
 

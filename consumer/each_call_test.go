@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
 )
 
 // The step recovers the journal, loads the messages, records a deletion and commits it.

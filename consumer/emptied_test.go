@@ -7,7 +7,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/consumer/journal"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // Retention removes messages that were never received, the last one included.

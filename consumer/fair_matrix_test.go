@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 )
 
 // fairBound limits a figure of a split queue, as a multiple of the same figure in a queue of one partition.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // alike returns count messages of a standard queue with the same body and group.

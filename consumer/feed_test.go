@@ -3,8 +3,8 @@ package consumer
 import (
 	"testing"
 
-	"sqsgate/internal/follow"
-	"sqsgate/internal/turns"
+	"sqsgate/consumer/follow"
+	"sqsgate/internal/ydb/turns"
 )
 
 func TestStoppedFollowerHoldsNoTurn(t *testing.T) {

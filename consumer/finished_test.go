@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // After a split partition is finished and no longer served, a retried delete of one of its messages

@@ -14,7 +14,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )

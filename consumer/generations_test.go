@@ -7,7 +7,7 @@ import (
 	"maps"
 	"sync"
 
-	"sqsgate/internal/testfault"
+	"sqsgate/internal/testing/testfault"
 )
 
 // generationStore holds the purge generations of a queue, as the catalog does.

@@ -13,7 +13,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicd"
 )
 

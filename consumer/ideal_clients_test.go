@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // jobQueue is what the clients of a workload need of a queue. Only send is not called concurrently with itself.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // idealOrder is an order of delivery. SQS leaves the order among groups open, and a group can be lucky in any single one.

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 )
 
 var (

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // These tests have five generations of partitions: 0 splits into 1 and 2, 1 into 3 and 4, 3 into 5 and 6, and 5 into

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestLongestBacklogRunsAreKeptInOrder(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/partition"
 	"sqsgate/topicd"
 )

@@ -3,8 +3,8 @@ package consumer
 import (
 	"errors"
 
+	"sqsgate/consumer/follow"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/follow"
 )
 
 // A queue with a Spec.Follower is an SNS topic, and has no receivers. Its state machines only detect duplicates. Its loops

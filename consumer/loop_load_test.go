@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/topicd"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicd"
 )
 

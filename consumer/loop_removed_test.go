@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
 )
 
 // Recorded messages that the topic's retention has removed are not loaded after a restart, so the

@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/sns/relay"
+	"sqsgate/consumer/relay"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 )
 
 // mode says whether the consumer's Home is coordinated. It decides when commit sessions are open, and how two consumers

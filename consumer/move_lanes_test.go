@@ -15,8 +15,8 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )

@@ -9,7 +9,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/partition"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // deadLetterQueue is the queue on the topic of stack.moving.

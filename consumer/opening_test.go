@@ -8,7 +8,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/topicd"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/ydb"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"sqsgate/consumer/journal"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestSnapshotPolicy(t *testing.T) {

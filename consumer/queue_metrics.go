@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"sqsgate/internal/sns/entry"
+	"sqsgate/gateway/sns/entry"
 )
 
 // maxQueueMetrics bounds the queues with per-queue metrics. Metrics are reported for the first queues in order of topic and

@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"sqsgate/internal/turns"
+	"sqsgate/internal/ydb/turns"
 )
 
 // registerReadMetrics registers the metrics for the admission control of backlog reads. r may be nil.

@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/turns"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/ydb/turns"
 )
 
 // Five reads hang, and the budget has room for one. They wait 0, 3 and 6 s, the fourth gives up, and the last still waits.

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
-	"sqsgate/internal/turns"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/ydb"
+	"sqsgate/internal/ydb/turns"
 )
 
 // withReadBudget makes a consumer under a read quota take its turns from a budget.

@@ -8,7 +8,7 @@ import (
 
 	"sqsgate/consumer/internal/fairness"
 	"sqsgate/consumer/internal/rotation"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // askedPartitions returns which of 100 partitions a receive asks. None delivers a message, although

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 )
 
 func TestReceiveAndDelete(t *testing.T) {

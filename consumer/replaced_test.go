@@ -13,7 +13,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/consumer/internal/receipt"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // silence is a connection that, after hush, delivers nothing on write sessions, not even their end.

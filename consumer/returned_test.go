@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // If a receive fails because the journal stops responding, its lease is released, whether or not it

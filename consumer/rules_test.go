@@ -6,7 +6,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/sns/relay"
+	"sqsgate/consumer/relay"
 	"sqsgate/partition"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // One outage interrupts the dead letters of all partitions, and a new owner must finish each of them.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testfault"
+	"sqsgate/internal/testing/testfault"
 )
 
 const (

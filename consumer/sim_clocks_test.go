@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"sqsgate/internal/clock"
-	"sqsgate/internal/testfault"
+	"sqsgate/internal/testing/testfault"
 )
 
 // The topic server's clock has a constant offset from the history's time. Each gateway's clock has an error relative to the

@@ -11,8 +11,8 @@ import (
 	"sqsgate/consumer/internal/topology"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/turns"
 	"sqsgate/internal/ydb"
+	"sqsgate/internal/ydb/turns"
 )
 
 // NameAllPartitions disables the frontier rule: the read sessions of queues that are opened later name

@@ -14,7 +14,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer/journal"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/ydb"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
-	"sqsgate/internal/testfault"
+	"sqsgate/internal/testing/testfault"
 )
 
 // history records every request and response of a simulation's clients, and the commits that the server

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc"
 
 	"sqsgate/cluster"
+	"sqsgate/cluster/members"
 	"sqsgate/consumer"
-	"sqsgate/members"
 )
 
 // clusterHome is the Home of one gateway: its view of the members, over its own wire.

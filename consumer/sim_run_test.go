@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testfault"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/ydb"
 )
 

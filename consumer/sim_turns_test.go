@@ -11,8 +11,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"sqsgate/internal/turns"
 	"sqsgate/internal/ydb"
+	"sqsgate/internal/ydb/turns"
 )
 
 const (

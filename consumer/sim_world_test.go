@@ -17,10 +17,10 @@ import (
 
 	"sqsgate/cluster"
 	"sqsgate/consumer"
-	"sqsgate/internal/testfault"
-	"sqsgate/internal/testserver"
-	"sqsgate/internal/turns"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/ydb"
+	"sqsgate/internal/ydb/turns"
 	"sqsgate/partition"
 	"sqsgate/topicd"
 )

@@ -8,8 +8,8 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/consumer/journal"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicd"
 )
 

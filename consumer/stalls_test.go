@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 )
 
 // These tests run ordinary workloads under the quota of read_quota_test.go, with healthy messages beside them.

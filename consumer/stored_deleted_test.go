@@ -7,7 +7,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestClosedQueueSkipsDeletedMessages(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // manyArrivals is more than a summary reads to bring itself up to date.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // Each story changes a closed queue that has one visible message, and returns the counts that it then has.

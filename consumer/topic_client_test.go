@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicd"
 )
 

@@ -43,7 +43,7 @@ func serverMetrics(t *testing.T) map[string]bool {
 	literal := regexp.MustCompile(`"(sqsgate_[a-z0-9_]*[a-z0-9])"`)
 	// A connection table with a Registerer derives two names from its port.
 	table := regexp.MustCompile(`peer\.Options\{Port: "([a-z]+)".*Registerer:`)
-	notServer := []string{".git", "bin", "cmd/sqsload", "examples", "gateway/internal/teststack", "tests", "worker"}
+	notServer := []string{".git", "bin", "cmd/sqsload", "examples", "internal/testing/teststack", "tests", "worker"}
 
 	metrics := map[string]bool{}
 	module := os.DirFS("..")

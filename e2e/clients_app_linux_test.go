@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // realClient is an application in testdata/clients, which finds its server in the variable SQS_ADDRESS.

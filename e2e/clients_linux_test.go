@@ -14,8 +14,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testport"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testport"
 	"sqsgate/topicd"
 )
 

@@ -182,7 +182,7 @@ rm -f "$report" "$logs"/*.log
 trap finish EXIT
 trap 'record FAIL interrupted "the remaining stages did not run"; exit' INT TERM
 
-stage compile-suite 900 go test -c -o "$work/suite" ./topicd/topictest
+stage compile-suite 900 go test -c -o "$work/suite" ./internal/testing/topictest
 stage compile-e2e 900 go test -c -tags e2e -o "$work/e2e" ./e2e
 stage ready 120 bash -c 'await_write "$@"' ready "${suite[@]}"
 stage check 180 "$bin" check --ydb "$YDB" --state-root "$root-check"

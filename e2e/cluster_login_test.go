@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testca"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/certs/testca"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // The stages of the cluster test log in and trust a CA with the gateway's variables, and clean up with them.

@@ -10,7 +10,7 @@ import (
 	"regexp"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestFilesAboveTheirStatedSizeAreRejected(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicwriter"
 
 	"sqsgate/cmd/sqsload/sqs"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // openQueues returns how many queues with this many partitions the topic server has sessions for, by the rule

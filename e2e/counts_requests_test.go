@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/cmd/sqsload/sqs"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func (r *countRun) dial(address string) net.Conn {

@@ -21,7 +21,7 @@ import (
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/sqs"
 	"sqsgate/internal/retry"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 const (

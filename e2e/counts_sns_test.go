@@ -13,7 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns/types"
 
 	"sqsgate/cmd/sqsload/sqs"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func rawDelivery() attributes { return attributes{"RawMessageDelivery": "true"} }

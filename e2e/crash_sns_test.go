@@ -17,7 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // TestKillFanOut kills the gateway while a FIFO topic fans out and splits. Publishers retry with

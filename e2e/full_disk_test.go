@@ -14,8 +14,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/topicd"
 )
 

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"sqsgate/internal/testenv"
+	"sqsgate/internal/testing/testenv"
 )
 
 // binary is the sqsgate under test; TestMain sets it before any test runs.

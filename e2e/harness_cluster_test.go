@@ -15,7 +15,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-sdk/v3"
 
-	"sqsgate/internal/testcluster"
+	"sqsgate/internal/testing/testcluster"
 )
 
 // cluster returns the address of a YDB cluster to use instead of topicd, or "". Tests that stop or inspect

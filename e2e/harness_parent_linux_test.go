@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // endWithTests makes the kernel kill a process when the tests exit. A run that times out calls no cleanups.

@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testserver"
 )
 
 // clockLead is how far the clock of a separate topicd is ahead of the gateways', and clockOffset is the flag for that.

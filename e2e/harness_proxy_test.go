@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testca"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testport"
+	"sqsgate/internal/certs/testca"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testport"
 )
 
 // proxiedFleet is two gateways with TLS and access keys behind a proxy that runs a file of deploy/proxy.

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // relay passes TCP connections on to a target, and can drop their packets as a firewall does.

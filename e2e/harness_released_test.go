@@ -10,7 +10,7 @@ import (
 	"runtime"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // latestRelease is the commit of the release whose gateways this version must replace one at a time.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // This file makes the requests of TestLookingHarmsNoOtherApplication. It reads the tables of actions and routes from

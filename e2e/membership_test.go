@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // serve starts a gateway with the given flags and no others.

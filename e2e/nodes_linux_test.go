@@ -24,7 +24,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"sqsgate/internal/retry"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // nodeList is a Discovery service that keeps listing its nodes when they fail, which is the harder case for a client.

@@ -15,7 +15,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"sqsgate/internal/audit"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // TestProxy runs the configurations in deploy/proxy. Every request is signed, and no client retries.

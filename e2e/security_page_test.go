@@ -16,7 +16,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-sdk/v3"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // The first example of docs/security.md protects every port, and leaves the operator a working console.

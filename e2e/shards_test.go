@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // TestShardedCommits loads a sharded queue until a partition has split. Every shard must then commit its

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // TestLoad runs every scenario of sqsload briefly. sqsload itself fails if a message is

@@ -26,8 +26,8 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"sqsgate/internal/audit"
-	"sqsgate/internal/testca"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/certs/testca"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // secureGateway is an embedded server with TLS on both HTTP ports, a keys file and an audit log.

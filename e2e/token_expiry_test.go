@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/topicd"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // TestTopicAPIWalkThrough follows the first section of docs/topic-api.md. Only the addresses differ from the page.

@@ -20,8 +20,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/gateway/admin"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testport"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testport"
 	"sqsgate/topicclient"
 	"sqsgate/topicd"
 )

@@ -19,7 +19,7 @@ func TestVerdicts(t *testing.T) {
 		t.Fatal(err)
 	}
 	stages := stageNames(t)
-	suite := strings.ReplaceAll(sources(t, "../topicd/topictest/tests_*.go"), " ", "_") // as in subtest names
+	suite := strings.ReplaceAll(sources(t, "../internal/testing/topictest/tests_*.go"), " ", "_") // as in subtest names
 	for line := range strings.Lines(string(verdicts)) {
 		if strings.HasPrefix(line, "#") {
 			continue

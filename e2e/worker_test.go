@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/worker"
 )
 

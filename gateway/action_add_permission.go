@@ -5,7 +5,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/request"
 )
 
 // addPermission serves AddPermission, which adds a statement to the queue's Policy.

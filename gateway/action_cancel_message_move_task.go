@@ -7,7 +7,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/request"
 )
 
 // cancelMessageMoveTask serves CancelMessageMoveTask. A RUNNING task is CANCELLING until the moves

@@ -7,8 +7,8 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/apierr"
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/apierr"
+	"sqsgate/gateway/request"
 )
 
 // changeMessageVisibility serves ChangeMessageVisibility.

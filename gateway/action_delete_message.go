@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/apierr"
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/apierr"
+	"sqsgate/gateway/request"
 )
 
 // deleteMessage serves DeleteMessage.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/request"
 )
 
 // deleteMessageBatch serves DeleteMessageBatch: 1-10 entries, each with the

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/request"
 	"sqsgate/gateway/wire"
 )
 

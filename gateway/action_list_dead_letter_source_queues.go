@@ -5,7 +5,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/request"
 )
 
 // listDeadLetterSourceQueues serves ListDeadLetterSourceQueues, which lists the queues whose

@@ -5,7 +5,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/request"
 )
 
 // listMessageMoveTasks serves ListMessageMoveTasks. It returns up to MaxResults (1-10, default 1)

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/request"
 )
 
 // listQueueTags serves ListQueueTags; Tags is absent when there are none.

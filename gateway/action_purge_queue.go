@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/broker"
+	"sqsgate/gateway/request"
 )
 
 // purgeQueue serves PurgeQueue: everything sent before the call is removed, in

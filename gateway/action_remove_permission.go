@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/request"
 )
 
 // removePermission serves RemovePermission, which removes the statement with the given label.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/request"
 )
 
 // tagQueue serves TagQueue. Limits: 50 tags per queue, keys of 1-128 and values of

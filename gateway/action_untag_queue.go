@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/request"
 )
 
 // untagQueue serves UntagQueue. Keys that do not exist are ignored.

@@ -2,7 +2,7 @@ package gateway
 
 import (
 	"sqsgate/gateway/depth"
-	"sqsgate/gateway/internal/overview"
+	"sqsgate/gateway/overview"
 )
 
 // Overview implements admin.Queues for a Server. It never creates a queue or keeps one loaded.

@@ -7,13 +7,13 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/apierr"
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/gateway/internal/request"
-	"sqsgate/gateway/peer"
-	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/apierr"
+	"sqsgate/gateway/auth/sigv4"
+	"sqsgate/gateway/broker"
+	"sqsgate/gateway/request"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
+	"sqsgate/internal/connlimit"
 	"sqsgate/internal/human"
 )
 
@@ -80,7 +80,7 @@ func (s *Server) auditEvent(r *http.Request, c *request.Call) audit.Event {
 	if s.guard.Callers() != nil {
 		record.AccessKeyID = sigv4.AccessKeyID(r)
 	}
-	if client, ok := peer.ForwardedFor(r, s.opts.Forwarders); ok {
+	if client, ok := connlimit.ForwardedFor(r, s.opts.Forwarders); ok {
 		record.ForwardedFor = client.String()
 	}
 	return record

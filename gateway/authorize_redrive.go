@@ -8,11 +8,11 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/auth"
+	"sqsgate/gateway/broker"
+	"sqsgate/gateway/broker/forward"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/forward"
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/gateway/internal/operator"
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/operator"
+	"sqsgate/gateway/request"
 )
 
 // These bound the search of a dead-letter queue for the queues to which its messages would return.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/request"
 )
 
 const (

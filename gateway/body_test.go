@@ -14,10 +14,10 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/auth"
-	"sqsgate/gateway/internal/request"
-	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/auth/sigv4"
+	"sqsgate/gateway/request"
 	"sqsgate/gateway/wire"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // listening serves the front end on a real listener and returns its address.

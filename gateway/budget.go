@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sqsgate/gateway/peer"
+	"sqsgate/internal/connlimit"
 )
 
 // budget bounds the memory of request bodies or of responses. While at least three quarters of the budget are free,
@@ -28,7 +28,7 @@ func newBudget(limit int64) *budget {
 // addressOf returns the remote IP address of a request, or its /64 prefix for IPv6. It returns ""
 // for a proxy, which carries the requests of many clients.
 func addressOf(r *http.Request) string {
-	if p := peer.Of(r.Context()); p != nil {
+	if p := connlimit.Of(r.Context()); p != nil {
 		if p.Proxy() {
 			return ""
 		}

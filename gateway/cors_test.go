@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/auth/sigv4"
 )
 
 // Without authentication, web pages of unlisted origins are rejected. Other clients are unaffected.

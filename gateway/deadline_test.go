@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // A request's context expires no later than the timeout and not much earlier, and many requests share few

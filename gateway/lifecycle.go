@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/broker"
 )
 
 // RunMoveTasks runs message move tasks and replays until ctx ends. Other gateways then take them over.

@@ -10,9 +10,9 @@ import (
 	"runtime/debug"
 	"sync/atomic"
 
-	"sqsgate/gateway/internal/request"
-	"sqsgate/gateway/peer"
+	"sqsgate/gateway/request"
 	"sqsgate/gateway/wire"
+	"sqsgate/internal/connlimit"
 	"sqsgate/internal/tracing"
 )
 
@@ -77,7 +77,7 @@ func (s *Server) observe(next http.Handler) http.Handler {
 		x.call.Event.RequestID = newRequestID()
 		x.call.Event.Format = wire.FormatOf(r.Header)
 		x.set("X-Amzn-Requestid", headerRequestID, x.call.Event.RequestID)
-		if len(r.TransferEncoding) > 0 && !peer.Of(r.Context()).Proxy() {
+		if len(r.TransferEncoding) > 0 && !connlimit.Of(r.Context()).Proxy() {
 			// A chunked request may also have had a Content-Length, which net/http hides. Two parties could then
 			// disagree on where the request ends, so the connection is not reused (RFC 9112, 6.3). Trusted proxies
 			// send only one of Content-Length and Transfer-Encoding.

@@ -2,10 +2,10 @@ package gateway
 
 import (
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/operator"
-	"sqsgate/gateway/internal/overview"
-	"sqsgate/gateway/internal/sns/topics"
-	"sqsgate/gateway/movetask"
+	"sqsgate/gateway/broker/movetask"
+	"sqsgate/gateway/operator"
+	"sqsgate/gateway/overview"
+	"sqsgate/gateway/sns/topics"
 )
 
 // Adding methods to a released interface would break its implementers, so the admin API and the move tasks detect these

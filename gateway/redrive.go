@@ -9,9 +9,9 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/auth"
+	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/request"
 )
 
 // checkRedrive checks that the target of a queue's RedrivePolicy exists, has the queue's type and allows it as a

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/request"
 	"sqsgate/gateway/wire"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 )
 
 // piped is a listener of pipes: they have no buffers, so a client that does not read

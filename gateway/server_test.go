@@ -15,10 +15,10 @@ import (
 
 	"google.golang.org/grpc"
 
-	"sqsgate/gateway/internal/request"
-	"sqsgate/gateway/peer"
+	"sqsgate/gateway/request"
 	"sqsgate/gateway/wire"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/connlimit"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/ydb"
 )
 
@@ -179,8 +179,8 @@ func TestConnectionsOfChunkedRequests(t *testing.T) {
 		{[]netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, true, false},
 	} {
 		server := httptest.NewUnstartedServer(newTestServer(t, nil).Handler())
-		server.Config.ConnContext = peer.ConnContext
-		server.Listener = peer.New(peer.Options{Proxies: tt.proxies}).Listener(server.Listener)
+		server.Config.ConnContext = connlimit.ConnContext
+		server.Listener = connlimit.New(connlimit.Options{Proxies: tt.proxies}).Listener(server.Listener)
 		server.Start()
 		r := jsonRequest(t.Context(), "Nothing", "{}")
 		target, err := url.Parse(server.URL)

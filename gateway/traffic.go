@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"sqsgate/consumer"
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/gateway/internal/traffic"
+	"sqsgate/gateway/broker"
+	"sqsgate/gateway/traffic"
 )
 
 // countExpiredHandles counts the expired handles among the results of deletes or visibility changes. It updates the

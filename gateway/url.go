@@ -10,7 +10,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/peer"
+	"sqsgate/internal/connlimit"
 )
 
 func isAccount(s string) bool { return len(s) == 12 && strings.TrimLeft(s, "0123456789") == "" }
@@ -26,7 +26,7 @@ func (s *Server) baseURL(r *http.Request) string {
 	}
 	proto := firstOf(r.Header.Get("X-Forwarded-Proto"))
 	forwarded := firstOf(r.Header.Get("X-Forwarded-Host"))
-	if (proto != "" || forwarded != "") && peer.FromProxy(r, s.opts.Forwarders) {
+	if (proto != "" || forwarded != "") && connlimit.FromProxy(r, s.opts.Forwarders) {
 		if proto == "http" || proto == "https" {
 			scheme = proto
 		}

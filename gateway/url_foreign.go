@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/request"
+	"sqsgate/gateway/request"
 )
 
 // foreignName returns the queue name in the path of another server's queue URL, or "" if the path

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"sqsgate/gateway/auth"
+	"sqsgate/gateway/broker"
+	"sqsgate/gateway/broker/movetask"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/declare"
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/gateway/internal/overview"
-	"sqsgate/gateway/internal/pending"
-	"sqsgate/gateway/internal/sns/fanout"
-	"sqsgate/gateway/movetask"
+	"sqsgate/gateway/overview"
+	"sqsgate/gateway/pending"
+	"sqsgate/gateway/sns/fanout"
 	"sqsgate/gateway/sns/handler"
 )
 

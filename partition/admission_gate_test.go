@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // fillWindow admits bytes that leave only room bytes of a partition's window free. The caller must call free.

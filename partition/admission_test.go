@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/codec"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition/meter/prom"
 	"sqsgate/topicd"

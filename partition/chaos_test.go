@@ -13,9 +13,9 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testfault"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/testsize"
 )
 
 // Under any fault, every message is stored at most once, an acknowledged one exactly once at the

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicd"
 )
 

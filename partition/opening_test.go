@@ -15,7 +15,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/proto"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )

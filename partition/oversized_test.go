@@ -20,8 +20,8 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"sqsgate/codec"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )

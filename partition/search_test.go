@@ -15,7 +15,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/internal/clock"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicd"
 )
 

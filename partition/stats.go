@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"sqsgate/internal/clock"
-	"sqsgate/internal/writes"
+	"sqsgate/partition/writes"
 )
 
 // Figures are the statistics of this process's writes to a partition. They are reset when the

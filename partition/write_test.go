@@ -15,8 +15,8 @@ import (
 	"go.uber.org/goleak"
 
 	"sqsgate/codec"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -8,7 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/smithy-go"
 
-	"sqsgate/internal/testgateway"
+	"sqsgate/internal/testing/testgateway"
 	"sqsgate/publisher"
 )
 

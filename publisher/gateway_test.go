@@ -13,8 +13,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testgateway"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testgateway"
 	"sqsgate/publisher"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/publisher"
 )
 

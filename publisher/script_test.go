@@ -19,8 +19,8 @@ import (
 	"github.com/aws/smithy-go"
 	"go.uber.org/goleak"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/publisher"
 )
 
@@ -58,7 +58,7 @@ type reply struct {
 	failed map[string]string // error codes by body; all but InternalError have SenderFault
 }
 
-// scripted is a client whose responses a test chooses. Package tests/libraries tests with the gateway.
+// scripted is a client whose responses a test chooses. Package e2e/libraries tests with the gateway.
 type scripted struct {
 	publisher.SQS
 	t      *testing.T

@@ -9,7 +9,7 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
 
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/topicclient"
 	"sqsgate/topicd"
 )

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicd/store"
 )
 

@@ -18,7 +18,7 @@ import (
 	"google.golang.org/grpc/encoding/gzip"
 	"google.golang.org/grpc/status"
 
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 )
 
 // Compressed calls are served, and their responses use the same compression. The Java, Python and JDBC drivers

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/protobuf/proto"
 
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 )
 
 // fuzzServer has a topic that may split, with messages, and a consumer.

@@ -12,7 +12,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // fillBlobs creates the topic "t" with a write speed of 128 KiB/s and 14 messages. With blobs of 1 MiB, they form

@@ -8,8 +8,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testfault"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testfault"
 )
 
 func startWithClock(t *testing.T, disk vfs.FS, offset time.Duration) (*testServer, *testfault.Clock) {

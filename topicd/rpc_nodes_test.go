@@ -17,8 +17,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 )
 
 func (ns *nodeServer) create(path string) (*Ydb_Coordination.CreateNodeResponse, error) {

@@ -22,9 +22,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/test/bufconn"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testenv"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testenv"
+	"sqsgate/internal/testing/testsize"
 )
 
 func TestMain(m *testing.M) {
@@ -51,7 +51,7 @@ func (ts *testServer) hold(stream any) {
 }
 
 // newServer starts a server and closes it at the end of the test. Its store is in memory unless o names a place.
-// The tests of this package cannot use internal/testserver, which imports it.
+// The tests of this package cannot use internal/testing/testserver, which imports it.
 func newServer(tb testing.TB, o Options) *Server {
 	tb.Helper()
 	testsize.LimitVirtualTime(tb)

@@ -14,7 +14,7 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicwriter"
 	"google.golang.org/grpc/codes"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 const unknownServiceWarning = "a client called a gRPC service that the embedded topic server lacks"

@@ -10,8 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testfault"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testfault"
 )
 
 // steppedTopic is a topic that keeps messages for an hour, on a server whose clock the test sets.

@@ -14,7 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsgate/codec"
-	"sqsgate/internal/testgateway"
+	"sqsgate/internal/testing/testgateway"
 	"sqsgate/worker"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testfault"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/worker"
 )
 

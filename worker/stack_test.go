@@ -17,8 +17,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testgateway"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testgateway"
 	"sqsgate/worker"
 )
 

@@ -86,7 +86,7 @@ jobs:
         with:
           go-version: 1.26.x
           check-latest: true
-      - run: make test GOTEST="go run ./internal/slowest"
+      - run: make test GOTEST="go run ./internal/tools/slowest"
 
   backlogs:
     name: backlogs at scale ${{ matrix.scale }}

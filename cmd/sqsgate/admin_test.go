@@ -9,7 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // Every way to present the admin token counts against one limit.

@@ -11,7 +11,7 @@ import (
 	"sqsgate/config"
 	"sqsgate/gateway"
 	"sqsgate/gateway/auth"
-	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/auth/sigv4"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
 	"sqsgate/internal/human"

@@ -10,7 +10,7 @@ import (
 
 	"sqsgate/config"
 	"sqsgate/gateway"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/ydb"
 )
 

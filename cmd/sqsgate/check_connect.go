@@ -5,8 +5,8 @@ import (
 	"log/slog"
 
 	"sqsgate/config"
+	"sqsgate/config/ydbsettings"
 	"sqsgate/internal/ydb"
-	"sqsgate/internal/ydbsettings"
 )
 
 // dial opens the connection to the cluster of --ydb.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"sqsgate/gateway/declare"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicd"
 )
 

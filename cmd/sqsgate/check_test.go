@@ -10,8 +10,8 @@ import (
 
 	"sqsgate/config"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 )
 
 // checkFile runs check on a configuration, and returns the exit status and the output.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // The test edits the list of queues without workers in a copy of the rules, as an operator does.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // The shell would take the first word of an unquoted path for a directory beside the checkout.

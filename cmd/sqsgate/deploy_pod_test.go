@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testport"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testport"
 )
 
 // kubeObject holds the fields of rendered objects that decide how the process starts.

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"sqsgate/config"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 )
 
 func TestHelpHasValidExamples(t *testing.T) {

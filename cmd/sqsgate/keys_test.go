@@ -14,8 +14,8 @@ import (
 	"testing/synctest"
 
 	"sqsgate/config"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 )
 
 // command runs sqsgate in this process and returns its exit status and all its output.

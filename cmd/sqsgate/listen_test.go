@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestConnectionLimitsLogTheirSetting(t *testing.T) {

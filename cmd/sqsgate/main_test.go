@@ -20,8 +20,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"sqsgate/config"
-	"sqsgate/internal/testenv"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testenv"
+	"sqsgate/internal/testing/testsize"
 )
 
 func TestMain(m *testing.M) {

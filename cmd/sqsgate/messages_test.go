@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 )
 
 func TestMessagesSparesLaterArrivalsAndSumsThePages(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 var update = flag.Bool("update", false, "rewrite docs/metrics.md")

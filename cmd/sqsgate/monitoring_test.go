@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.yaml.in/yaml/v3"
 
-	"sqsgate/internal/testca"
+	"sqsgate/internal/certs/testca"
 )
 
 // Every metric and label in the dashboard and the alert rules is one that a gateway registers.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 )
 
 // The first gateway has no queue, so only the check at startup can detect the overlap.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"sqsgate/config"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testport"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testport"
+	"sqsgate/internal/testing/testsize"
 )
 
 // serverFunc is runServe or runTopicd.

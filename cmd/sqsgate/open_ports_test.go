@@ -24,10 +24,10 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"sqsgate/cluster/peers"
 	"sqsgate/config"
 	"sqsgate/internal/format"
-	"sqsgate/internal/testcheck"
-	"sqsgate/peers"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicd"
 )
 

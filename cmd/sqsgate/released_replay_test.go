@@ -16,8 +16,8 @@ import (
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/format"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 )
 
 // releasedReplay is a replay in expected.json. It was running when the release stopped.

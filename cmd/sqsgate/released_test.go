@@ -27,8 +27,8 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"sqsgate/internal/format"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/topicd"
 )
 

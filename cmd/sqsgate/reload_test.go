@@ -15,7 +15,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"sqsgate/config"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // served parses the flags of serve on free ports.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestResetIsNotReady(t *testing.T) {

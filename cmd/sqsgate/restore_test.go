@@ -15,9 +15,9 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/sns/entry"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
+	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )

@@ -3,8 +3,8 @@ package main
 import (
 	"sqsgate/codec"
 	"sqsgate/config"
+	"sqsgate/config/ydbsettings"
 	"sqsgate/internal/ydb"
-	"sqsgate/internal/ydbsettings"
 )
 
 // checkSettings reports the errors that runServe would find at startup in the declared queues,

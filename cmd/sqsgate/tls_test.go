@@ -18,11 +18,11 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
+	"sqsgate/cluster/peers"
 	"sqsgate/config"
+	"sqsgate/internal/certs/testca"
 	"sqsgate/internal/format"
-	"sqsgate/internal/testca"
-	"sqsgate/internal/testcheck"
-	"sqsgate/peers"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicd"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestServeExportsTraces(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestWatcherReportsOnlyLastingFailures(t *testing.T) {

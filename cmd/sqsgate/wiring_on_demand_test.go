@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // Some components exist only while a queue or an SNS topic is in use, and get their settings from the component that creates

@@ -20,8 +20,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"sqsgate/config"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/ydbsettings"
+	"sqsgate/config/ydbsettings"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicd"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"sqsgate/cmd/internal/migrate"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestQueueURLMovesNothing(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/internal/definition"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/topicd"
 )
 

@@ -21,8 +21,8 @@ import (
 	"sqsgate/gateway/declare"
 	snsrules "sqsgate/gateway/sns"
 	"sqsgate/internal/definition"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/topicd"
 )
 

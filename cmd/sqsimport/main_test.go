@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testenv"
+	"sqsgate/internal/testing/testenv"
 )
 
 func TestMain(m *testing.M) {

@@ -22,8 +22,8 @@ import (
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway"
 	"sqsgate/gateway/api"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/topicd"
 )
 

@@ -16,8 +16,8 @@ import (
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway"
 	"sqsgate/internal/definition"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/topicd"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/internal/definition"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestEveryPhaseTakesQueuesSideBySide(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway/api"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 const stubARN = "arn:aws:sqs:us-east-1:000000000000:"

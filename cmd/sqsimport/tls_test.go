@@ -11,12 +11,12 @@ import (
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
-	"sqsgate/gateway/peer"
+	"sqsgate/internal/connlimit"
 )
 
 func TestErrorShowsThatAPortRequiresTLS(t *testing.T) {
 	web := httptest.NewUnstartedServer(http.NotFoundHandler())
-	web.Listener = peer.New(peer.Options{}).TLSListener(web.Listener, peer.TLS{Config: new(tls.Config)})
+	web.Listener = connlimit.New(connlimit.Options{}).TLSListener(web.Listener, connlimit.TLS{Config: new(tls.Config)})
 	web.Start()
 	t.Cleanup(web.Close)
 

@@ -11,10 +11,10 @@ import (
 
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway"
-	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/auth/sigv4"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/topicd"
 )
 

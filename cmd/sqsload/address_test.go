@@ -9,7 +9,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestEndpointsWithoutAScheme(t *testing.T) {

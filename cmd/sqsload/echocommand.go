@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"sqsgate/cmd/sqsload/internal/cli"
-	"sqsgate/cmd/sqsload/limits"
+	"sqsgate/cmd/sqsload/internal/limits"
 )
 
 // echoCommand runs the bare HTTP server of the limits command in a separate process.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"sqsgate/cmd/sqsload/internal/course"
-	"sqsgate/cmd/sqsload/page"
+	"sqsgate/cmd/sqsload/internal/page"
 	"sqsgate/cmd/sqsload/report"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/internal/cli"
-	"sqsgate/cmd/sqsload/limits"
+	"sqsgate/cmd/sqsload/internal/limits"
 	"sqsgate/cmd/sqsload/report"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testenv"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testenv"
 )
 
 func TestMain(m *testing.M) {

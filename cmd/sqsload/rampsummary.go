@@ -8,8 +8,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"sqsgate/cmd/sqsload/internal/page"
 	"sqsgate/cmd/sqsload/internal/payload"
-	"sqsgate/cmd/sqsload/page"
 	"sqsgate/cmd/sqsload/report"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"sqsgate/cmd/sqsload/internal/cli"
-	"sqsgate/cmd/sqsload/page"
+	"sqsgate/cmd/sqsload/internal/page"
 	"sqsgate/cmd/sqsload/report"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"sqsgate/cmd/sqsload/page"
+	"sqsgate/cmd/sqsload/internal/page"
 	"sqsgate/cmd/sqsload/report"
 )
 

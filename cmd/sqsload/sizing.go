@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 
 	"sqsgate/cmd/sqsload/internal/cli"
-	"sqsgate/cmd/sqsload/page"
+	"sqsgate/cmd/sqsload/internal/page"
 	"sqsgate/cmd/sqsload/report"
 )
 

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/internal/cli"
+	"sqsgate/cmd/sqsload/internal/topic"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
-	"sqsgate/cmd/sqsload/topic"
 )
 
 // soakCommand holds a load for a long time, across crashes of the server.

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 
 	"sqsgate/internal/certs"
+	"sqsgate/internal/certs/testca"
 	"sqsgate/internal/human"
-	"sqsgate/internal/testca"
 )
 
 // tlsFlags apply to every https:// address of a command.

@@ -7,9 +7,9 @@ import (
 	"os"
 	"strings"
 
-	"sqsgate/cmd/sqsload/admin"
+	"sqsgate/cmd/sqsload/internal/admin"
+	"sqsgate/cmd/sqsload/internal/topic"
 	"sqsgate/cmd/sqsload/series"
-	"sqsgate/cmd/sqsload/topic"
 	"sqsgate/internal/textfile"
 	"sqsgate/internal/ydb"
 )

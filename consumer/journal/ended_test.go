@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc"
 
 	"sqsgate/consumer/journal"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )

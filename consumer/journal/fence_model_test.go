@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 )
 
 // Fencing is checked by exploring every order of events in a small model: one journal partition, an

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"sqsgate/consumer/journal"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )

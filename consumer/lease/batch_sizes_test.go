@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // loadCount loads count messages into an empty machine, and returns their offsets.

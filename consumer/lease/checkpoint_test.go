@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 var passThrough = lease.Config{FIFO: true, PassThrough: true}

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 )
 
 func number(n int) (h lease.Hash) {

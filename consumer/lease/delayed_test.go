@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 )
 
 const quarter = 15 * 60 * 1000

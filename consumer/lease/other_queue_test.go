@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // An earlier release delivers the copies for other queues. Whichever release decides first, the other one follows its journal.

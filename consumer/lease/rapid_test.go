@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 )
 
 // TestModel drives the machine and the naive model with the same inputs, on

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // The routes that stay open on a port without credentials must show a web page no queue.

@@ -13,9 +13,9 @@ import (
 
 	"github.com/gorilla/mux"
 
-	"sqsgate/gateway/internal/operator"
-	"sqsgate/gateway/internal/sns/topics"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/operator"
+	"sqsgate/gateway/sns/topics"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // lockedQueues has the optional interfaces that add routes. A request that reaches one of them panics.

@@ -17,7 +17,7 @@ import (
 	"github.com/gorilla/mux"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/operator"
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/human"
 )
 

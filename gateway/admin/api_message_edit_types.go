@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"sqsgate/gateway/internal/operator"
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/audit"
 )
 

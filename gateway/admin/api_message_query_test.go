@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestUntilIncludesTheUnitThatWasTyped(t *testing.T) {

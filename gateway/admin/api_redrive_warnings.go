@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"sqsgate/gateway/internal/operator"
+	"sqsgate/gateway/operator"
 )
 
 // RedriveWarnings is the response to GET /api/queues/<name>/redrive-warnings.

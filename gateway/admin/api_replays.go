@@ -7,7 +7,7 @@ import (
 
 	"github.com/gorilla/mux"
 
-	"sqsgate/gateway/internal/operator"
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/audit"
 )
 

@@ -5,15 +5,15 @@ import (
 	"net/http"
 	"strconv"
 
-	"sqsgate/gateway/peer"
 	"sqsgate/internal/audit"
+	"sqsgate/internal/connlimit"
 )
 
 // AuditEvent returns a record that identifies the client of a request to the admin port.
 func AuditEvent(r *http.Request) audit.Event {
 	e := audit.FromRequest("admin", r)
 	if a, ok := r.Context().Value(accessKey{}).(*access); ok {
-		if client, ok := peer.ForwardedFor(r, a.opts.Forwarders); ok {
+		if client, ok := connlimit.ForwardedFor(r, a.opts.Forwarders); ok {
 			e.ForwardedFor = client.String()
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"sqsgate/internal/audit"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestCredentialsAndAudit(t *testing.T) {

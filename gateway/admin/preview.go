@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/operator"
+	"sqsgate/gateway/operator"
 )
 
 // ArrivalTimes explains the time range of a replay, which is easily taken for the time of the deletions.

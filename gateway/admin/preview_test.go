@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/gateway/internal/operator"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/operator"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestPreviewSaysWhatCannotBeReplayed(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // fakeGroups has the receive count of the blocked group at each offset, or 0 if there is none.

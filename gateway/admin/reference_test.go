@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 var update = flag.Bool("update", false, "rewrite docs/admin-api-fields.md")
@@ -51,7 +51,7 @@ var sections = []section{
 
 // TestReference checks that docs/admin-api-fields.md matches the response types. `make gen` regenerates the page.
 func TestReference(t *testing.T) {
-	r := reference{t: t, comments: fieldComments(t, ".", "../internal/operator", "../internal/sns/topics")}
+	r := reference{t: t, comments: fieldComments(t, ".", "../operator", "../sns/topics")}
 	r.page.WriteString(referenceIntro)
 	for _, s := range sections {
 		fmt.Fprintf(&r.page, "\n## %s\n\n%s\n\n| field | type | meaning |\n|---|---|---|\n", s.title, s.note)

@@ -10,8 +10,8 @@ import (
 	"github.com/gorilla/mux"
 
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/sns"
+	"sqsgate/gateway/sns/topics"
 )
 
 // topicList is the response of /api/topics.

@@ -4,7 +4,7 @@ import (
 	"iter"
 	"strings"
 
-	"sqsgate/gateway/internal/operator"
+	"sqsgate/gateway/operator"
 )
 
 // Walk tracks the progress of a paginated query. A caller that has stopped can continue with a Walk

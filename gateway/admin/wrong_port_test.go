@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // redirectingConsole redirects every request, as the console does with those for the root.

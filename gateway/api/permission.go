@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"sqsgate/gateway/internal/policy"
+	"sqsgate/gateway/auth/policy"
 )
 
 // Limits of a queue's Policy.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"sqsgate/gateway/internal/policy"
+	"sqsgate/gateway/auth/policy"
 )
 
 // looseStatement holds the elements of a policy statement that belong to its basic structure.

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/policy"
-	"sqsgate/gateway/peer"
+	"sqsgate/gateway/auth/policy"
 	"sqsgate/gateway/sns"
+	"sqsgate/internal/connlimit"
 )
 
 // decisionKey holds every input of a policy decision, so that the decision can be cached. Requests that change the
@@ -65,14 +65,14 @@ func (g *Guard) requestOf(c *Request, key *decisionKey) *policy.Request {
 // clientOf returns the address of a request's client, which is invalid if it is unknown, and whether the client used
 // TLS. X-Forwarded header values are trusted only if a configured proxy has appended them.
 func (o *Options) clientOf(r *http.Request) (client netip.Addr, secure bool) {
-	client = peer.RemoteAddress(r)
+	client = connlimit.RemoteAddress(r)
 	secure = r.TLS != nil
-	if !o.ImplicitForwarders && peer.FromProxy(r, o.Forwarders) {
+	if !o.ImplicitForwarders && connlimit.FromProxy(r, o.Forwarders) {
 		if schemes := strings.Join(r.Header["X-Forwarded-Proto"], ","); schemes != "" {
 			secure = strings.EqualFold(strings.TrimSpace(schemes[strings.LastIndexByte(schemes, ',')+1:]), "https")
 		}
 		if r.Header["X-Forwarded-For"] != nil {
-			client, _ = peer.ForwardedFor(r, o.Forwarders)
+			client, _ = connlimit.ForwardedFor(r, o.Forwarders)
 		}
 	}
 	return client.Unmap(), secure

@@ -16,14 +16,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/auth/policy"
+	"sqsgate/gateway/auth/sigv4"
+	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/gateway/internal/policy"
-	"sqsgate/gateway/internal/sns/fanout"
-	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/sns/entry"
+	"sqsgate/gateway/sns/fanout"
 	"sqsgate/internal/audit"
 	"sqsgate/internal/repeats"
-	"sqsgate/internal/sns/entry"
 )
 
 // maxGrants bounds the cache of allowed requests, Guard.granted.

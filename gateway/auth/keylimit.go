@@ -11,10 +11,10 @@ import (
 	"golang.org/x/time/rate"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/auth/sigv4"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns"
-	"sqsgate/internal/sns/entry"
+	"sqsgate/gateway/sns/entry"
 )
 
 // KeyLimits are the resource limits of one access key. Zero means no limit.

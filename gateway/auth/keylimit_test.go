@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/auth/sigv4"
 )
 
 func throttled(err error) bool {

@@ -4,9 +4,9 @@ import (
 	"errors"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/internal/sns/entry"
+	"sqsgate/gateway/sns/entry"
 )
 
 // LastingWrite describes messages that the server will copy to a queue on a caller's behalf, because of a redrive

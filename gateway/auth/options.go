@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/broker"
 	"sqsgate/internal/audit"
 )
 

@@ -6,13 +6,13 @@ import (
 	"sync"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/auth/policy"
+	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/gateway/internal/policy"
-	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/sns"
+	"sqsgate/gateway/sns/entry"
+	"sqsgate/gateway/sns/topics"
 	"sqsgate/internal/repeats"
-	"sqsgate/internal/sns/entry"
 )
 
 // Policies checks the policies of queues and SNS topics when they are set, and compiles the stored ones.

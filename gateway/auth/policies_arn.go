@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/broker"
 	"sqsgate/gateway/sns"
 )
 

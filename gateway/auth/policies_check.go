@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/policy"
+	"sqsgate/gateway/auth/policy"
 	"sqsgate/gateway/sns"
 )
 

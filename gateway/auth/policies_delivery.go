@@ -2,8 +2,8 @@ package auth
 
 import (
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/auth/policy"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/policy"
 	"sqsgate/gateway/sns"
 )
 

@@ -3,8 +3,8 @@ package auth
 import (
 	"fmt"
 
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/auth/sigv4"
+	"sqsgate/gateway/broker"
 )
 
 // elasticMQRegion is the region in the ARNs of ElasticMQ, unless it is configured with another.

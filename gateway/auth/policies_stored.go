@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/auth/policy"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/policy"
-	"sqsgate/internal/sns/entry"
+	"sqsgate/gateway/sns/entry"
 )
 
 // maxNamedPolicies bounds how many stored policies warnOfStored logs individually. Changing --account can

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/auth/sigv4"
 )
 
 // Request is what access control knows of an SQS or SNS request. A nil Request stands for the gateway itself, which

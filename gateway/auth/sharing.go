@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/auth/policy"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/policy"
 	"sqsgate/gateway/sns"
-	"sqsgate/internal/sns/entry"
+	"sqsgate/gateway/sns/entry"
 )
 
 // This file authorizes requests to queues and SNS topics that share a YDB topic, such as orders and orders@billing.

@@ -9,9 +9,9 @@ import (
 	"slices"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/internal/sns/entry"
+	"sqsgate/gateway/sns/entry"
 )
 
 // This file warns of a Policy or RedrivePolicy that has unexpected effects because its YDB topic is shared, such as a

@@ -16,7 +16,7 @@ import (
 
 	"sqsgate/consumer/journal"
 	"sqsgate/gateway/catalog"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicd"
 )
 

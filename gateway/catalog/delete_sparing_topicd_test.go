@@ -10,8 +10,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/gateway/catalog"
-	snsentry "sqsgate/internal/sns/entry"
-	"sqsgate/internal/testcheck"
+	snsentry "sqsgate/gateway/sns/entry"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"sqsgate/gateway/catalog"
-	snsentry "sqsgate/internal/sns/entry"
-	"sqsgate/internal/testcheck"
+	snsentry "sqsgate/gateway/sns/entry"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicd"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/catalog"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // Release 0.1 had another default consumer, and did not record it. A gateway with today's default must name that consumer,

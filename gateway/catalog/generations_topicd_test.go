@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"sqsgate/gateway/catalog"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestCatchUpFindsTheGenerationOfAnotherGateway(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/gateway/catalog"
-	snsentry "sqsgate/internal/sns/entry"
-	"sqsgate/internal/testcheck"
+	snsentry "sqsgate/gateway/sns/entry"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicd"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/format"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestLevelIsRecordedForGood(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"fmt"
 
 	"sqsgate/gateway/catalog/internal/replica"
-	snsentry "sqsgate/internal/sns/entry"
+	snsentry "sqsgate/gateway/sns/entry"
 	"sqsgate/internal/ydb"
 )
 

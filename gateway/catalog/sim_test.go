@@ -21,9 +21,9 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"sqsgate/gateway/catalog"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testfault"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/catalog"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/ydb"
 )
 

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"sqsgate/gateway/catalog"
-	snsentry "sqsgate/internal/sns/entry"
-	"sqsgate/internal/testcheck"
+	snsentry "sqsgate/gateway/sns/entry"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // An earlier release may have delivered a part of a subscription's backlog, so its lanes must not change.

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc"
 
 	"sqsgate/gateway/catalog"
-	snsentry "sqsgate/internal/sns/entry"
-	"sqsgate/internal/testcheck"
+	snsentry "sqsgate/gateway/sns/entry"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/ydb"
 )
 

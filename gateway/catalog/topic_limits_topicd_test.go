@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/broker"
-	snsentry "sqsgate/internal/sns/entry"
+	snsentry "sqsgate/gateway/sns/entry"
 	"sqsgate/topicd"
 )
 

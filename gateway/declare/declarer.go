@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"sqsgate/gateway/auth"
+	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/gateway/internal/pending"
+	"sqsgate/gateway/pending"
 	"sqsgate/gateway/sns/handler"
 	"sqsgate/internal/audit"
 )

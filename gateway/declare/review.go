@@ -8,12 +8,12 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/auth"
+	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/gateway/internal/pending"
+	"sqsgate/gateway/pending"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/sns/entry"
+	"sqsgate/gateway/sns/entry"
 )
 
 // Review returns warnings about valid declarations: their conflicts with what o.Catalog has stored, the

@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/consumer"
+	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/gateway/internal/traffic"
+	"sqsgate/gateway/traffic"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/sns/filter"
+	"sqsgate/gateway/sns/filter"
 )
 
 // Names of the topic and subscription attributes that have an effect or a default.

@@ -5,7 +5,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/sns/notification"
+	"sqsgate/gateway/sns/notification"
 )
 
 // maxMessageAttributes leaves room for the subject among the 100 attributes that a record can have.

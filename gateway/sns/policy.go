@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sqsgate/gateway/internal/policy"
+	"sqsgate/gateway/auth/policy"
 )
 
 // maxPolicyStatements is AWS's limit for a topic's Policy.

@@ -7,7 +7,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/sns/notification"
+	"sqsgate/gateway/sns/notification"
 )
 
 func given(s string) api.Text { return api.Text{Value: s, Set: true} }

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/sns/filter"
+	"sqsgate/gateway/sns/filter"
 	"sqsgate/internal/native"
 )
 

@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"sqsgate/gateway/api"
-	"sqsgate/internal/testbody"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testbody"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // asciiOnly escapes the other characters of JSON text, as Python's clients do. It supports those up to U+FFFF.

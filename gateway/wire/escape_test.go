@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testbody"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testbody"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // These convert the standard library's choices among equivalent escapes to those of the responses.

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/query"
+	"sqsgate/gateway/query"
 )
 
 func queryInput(t testing.TB, body string) *Input {

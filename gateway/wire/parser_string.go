@@ -5,7 +5,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"sqsgate/gateway/internal/query"
+	"sqsgate/gateway/query"
 )
 
 // shortEscapes maps the byte after a backslash to the byte that the escape stands for, or to 0.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"sqsgate/internal/testbody"
+	"sqsgate/internal/testing/testbody"
 )
 
 // escapedTexts yields the insides of JSON strings. Every second one has an error or ends early.

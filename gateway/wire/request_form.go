@@ -2,7 +2,7 @@ package wire
 
 import (
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/query"
+	"sqsgate/gateway/query"
 )
 
 // form adds the decoders of SQS requests to the parameters of a Query request.

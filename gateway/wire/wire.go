@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/query"
+	"sqsgate/gateway/query"
 )
 
 // Format is the encoding of a response. It implies the protocol.

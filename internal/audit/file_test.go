@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 const cutOffRecord = `{"time":"20`

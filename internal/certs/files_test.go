@@ -4,8 +4,8 @@ import (
 	"crypto/x509"
 	"testing"
 
-	"sqsgate/internal/testca"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/certs/testca"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestFilesWithAByteOrderMark(t *testing.T) {

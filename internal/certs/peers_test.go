@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"sqsgate/internal/certs"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 const peerHost = "gw1.sqsgate.test"

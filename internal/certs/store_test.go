@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/internal/testca"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/certs/testca"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func newStore(t *testing.T, pair testca.Pair, ca []byte) (*Store, Files) {

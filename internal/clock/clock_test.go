@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"sqsgate/internal/clock"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testfault"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testfault"
 )
 
 const day = 24 * time.Hour

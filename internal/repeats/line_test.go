@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"sqsgate/internal/repeats"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestLine(t *testing.T) {

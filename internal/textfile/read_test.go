@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestMarkSelectsTheEncoding(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // logins returns, for each kind of credentials, options that point at fakes served by an issuer,

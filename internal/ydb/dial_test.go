@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"sqsgate/internal/retry"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func dial(t *testing.T, o Options) *Conn {

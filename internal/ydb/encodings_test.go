@@ -3,8 +3,8 @@ package ydb
 import (
 	"testing"
 
-	"sqsgate/internal/testca"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/certs/testca"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestFilesWithAByteOrderMark(t *testing.T) {

@@ -22,7 +22,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/anypb"
 
-	"sqsgate/internal/testenv"
+	"sqsgate/internal/testing/testenv"
 )
 
 func TestMain(m *testing.M) {

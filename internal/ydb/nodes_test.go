@@ -26,7 +26,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"sqsgate/internal/retry"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // virtualNode is a clusterNode in virtual time. It always answers pings.

@@ -13,9 +13,9 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/codec"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testpipe"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testpipe"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )

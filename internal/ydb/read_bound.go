@@ -6,7 +6,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
-	"sqsgate/internal/turns"
+	"sqsgate/internal/ydb/turns"
 )
 
 // Large reads in flight may total the message cache's size divided by cachePerReadByte. A response exists in about four

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/ydb"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
-	"sqsgate/internal/turns"
+	"sqsgate/internal/ydb/turns"
 )
 
 // A Reader must estimate a read's size to reserve memory for it (a read permit). But a cluster reports a partition's

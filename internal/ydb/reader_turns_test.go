@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/turns"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/ydb"
+	"sqsgate/internal/ydb/turns"
 )
 
 // busyBound returns a bound whose whole budget is taken for some multiple of turns.Timeout.

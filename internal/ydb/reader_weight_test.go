@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 
 	"sqsgate/internal/ondemand"
-	"sqsgate/internal/turns"
+	"sqsgate/internal/ydb/turns"
 )
 
 // A reader in front of a million messages learns their size while it waits.

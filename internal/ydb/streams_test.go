@@ -26,7 +26,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"sqsgate/internal/retry"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // withLimitedServer connects to a server in memory. A limit of 0 means that it announces none.

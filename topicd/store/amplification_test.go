@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 var loadMiB = flag.Int64("load-mib", 256, "MiB of 1 KiB messages that BenchmarkAmplification writes; other sizes are scaled")

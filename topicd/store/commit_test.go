@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // The store fails during one round, while further ops are queued. An op without a result would hang its caller, and a

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // filled creates a store on disk with tables and a log, and returns its directory.

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func modeOf(t *testing.T, path ...string) fs.FileMode {

@@ -15,9 +15,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testfault"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/testsize"
 )
 
 // sharedTopics topics share each blob file that writeShared creates, with sharedRun messages each.

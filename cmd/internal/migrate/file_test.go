@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // translate returns the queues of a file on one line, and its notes.

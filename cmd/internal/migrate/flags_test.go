@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestAddressesWithoutAScheme(t *testing.T) {

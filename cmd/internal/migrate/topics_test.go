@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestAddTopic(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestWrittenTextIsReadBack(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 )
 
 // minBody is large enough for a message's header.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 )
 
 func someBodies(run string, minBytes, maxBytes int) *bodies {

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/sqs"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testfault"
-	"sqsgate/internal/testpipe"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/testpipe"
+	"sqsgate/internal/testing/testsize"
 )
 
 // fake is an in-memory queue that responds to each request after five milliseconds of virtual time.

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // acceptingEvery returns a queue that accepts its first batch, and then one in each period.

@@ -16,7 +16,7 @@ import (
 
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/sqs"
-	"sqsgate/internal/testpipe"
+	"sqsgate/internal/testing/testpipe"
 )
 
 // account is a server with several queues, each of which is a fake.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/report"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 )
 
 // runShown runs a load on a fake queue. By default, it has 100 operations and a latency bound of two seconds.

@@ -12,8 +12,8 @@ import (
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/series"
 	"sqsgate/internal/retry"
-	"sqsgate/internal/testfault"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/testsize"
 )
 
 type counts struct{ due, completed, failed, timedOut, neverStarted int64 }

@@ -11,7 +11,7 @@ import (
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/series"
 	"sqsgate/cmd/sqsload/sqs"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestPacerCountsWhatIsDue(t *testing.T) {

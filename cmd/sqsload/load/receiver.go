@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"time"
 
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 	"sqsgate/cmd/sqsload/sqs"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/internal/groups"
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 	"sqsgate/cmd/sqsload/sqs"
 )
 

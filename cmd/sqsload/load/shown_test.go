@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/cmd/sqsload/page"
+	"sqsgate/cmd/sqsload/internal/page"
 	"sqsgate/cmd/sqsload/report"
 )
 

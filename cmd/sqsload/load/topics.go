@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/internal/groups"
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/sqs"
 	"sqsgate/codec"

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // fakeTopics is the topic of a fake queue: what one side writes, both sides read.

@@ -7,10 +7,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/cmd/sqsload/ledger"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testfault"
-	"sqsgate/internal/testsize"
+	"sqsgate/cmd/sqsload/internal/ledger"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/testsize"
 )
 
 // Each kind of server misbehavior is detected and classified correctly.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 )
 
 // check says whether the messages were intact.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 )
 
 func TestComparison(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 )
 
 func runsAt(rates ...float64) (runs []*Run) {

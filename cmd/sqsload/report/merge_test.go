@@ -7,7 +7,7 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 	"sqsgate/cmd/sqsload/series"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 )
 
 // Quota is one workload of the quota benchmark. Sizes and rates count message bodies, except for ReadBytes.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 )
 
 func TestRead(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 )
 
 func cycles(perSecond float64, l ledger.Result) *Run {

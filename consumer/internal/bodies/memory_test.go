@@ -4,7 +4,7 @@ import (
 	"runtime"
 	"testing"
 
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/ydb"
 )
 

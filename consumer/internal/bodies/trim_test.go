@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/ydb"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/ydb"
 )
 

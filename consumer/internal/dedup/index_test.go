@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"testing"
 
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 )
 
 func numberedID(n int) Key {

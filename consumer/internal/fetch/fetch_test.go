@@ -16,9 +16,9 @@ import (
 
 	"sqsgate/consumer/internal/bodies"
 	"sqsgate/consumer/internal/fetch"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )

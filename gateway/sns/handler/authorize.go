@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
-	"sqsgate/gateway/internal/request"
-	"sqsgate/gateway/internal/sns/topics"
+	"sqsgate/gateway/request"
 	"sqsgate/gateway/sns"
+	"sqsgate/gateway/sns/topics"
 )
 
 // TopicARN returns the ARN of an SNS topic.

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"sqsgate/gateway/auth"
+	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/gateway/internal/pending"
-	"sqsgate/gateway/internal/request"
-	"sqsgate/gateway/internal/sns/topics"
+	"sqsgate/gateway/pending"
+	"sqsgate/gateway/request"
+	"sqsgate/gateway/sns/topics"
 	"sqsgate/internal/tracing"
 )
 

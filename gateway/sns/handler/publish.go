@@ -9,12 +9,12 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/apierr"
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/gateway/internal/pending"
-	"sqsgate/gateway/internal/request"
-	"sqsgate/gateway/internal/sns/notification"
+	"sqsgate/gateway/apierr"
+	"sqsgate/gateway/broker"
+	"sqsgate/gateway/pending"
+	"sqsgate/gateway/request"
 	"sqsgate/gateway/sns"
+	"sqsgate/gateway/sns/notification"
 )
 
 // Publish serves Publish. The message is one durable write to the topic, however many subscriptions it has.

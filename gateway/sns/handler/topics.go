@@ -8,10 +8,10 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/pending"
-	"sqsgate/gateway/internal/request"
-	"sqsgate/gateway/internal/sns/topics"
+	"sqsgate/gateway/pending"
+	"sqsgate/gateway/request"
 	"sqsgate/gateway/sns"
+	"sqsgate/gateway/sns/topics"
 	"sqsgate/internal/definition"
 )
 

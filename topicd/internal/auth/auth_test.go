@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // knownKey is PBKDF2-HMAC-SHA-256 of the password "p" and the salt "topicd token\x00u", with 600,000 iterations.

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/net/http2"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // framing is what the scanner must find in a client's frames, if every other call is a login.

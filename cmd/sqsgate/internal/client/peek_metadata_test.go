@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"sqsgate/gateway/admin"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestPeekPrintsHeadersThatAreNoAttributes(t *testing.T) {

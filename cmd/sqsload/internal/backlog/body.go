@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 )
 
 // BodyBytes is the size of every message body that Fill sends.

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 	"sqsgate/internal/retry"
 )
 

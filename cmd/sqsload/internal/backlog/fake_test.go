@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/sqs"
-	"sqsgate/internal/testpipe"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testpipe"
+	"sqsgate/internal/testing/testsize"
 )
 
 // fake is the queues of a workload in memory. A receive takes a second of virtual time.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 	"sqsgate/cmd/sqsload/sqs"
 )
 

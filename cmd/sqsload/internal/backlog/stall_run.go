@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 	"sqsgate/cmd/sqsload/sqs"
 	"sqsgate/internal/retry"
 )

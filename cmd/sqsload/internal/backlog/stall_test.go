@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/internal/cli"
+	"sqsgate/cmd/sqsload/internal/ledger"
 	"sqsgate/cmd/sqsload/internal/outage"
-	"sqsgate/cmd/sqsload/ledger"
 	"sqsgate/cmd/sqsload/report"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/internal/outage"
+	"sqsgate/cmd/sqsload/internal/topic"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/sqs"
-	"sqsgate/cmd/sqsload/topic"
 	"sqsgate/internal/ydb"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"sqsgate/cmd/sqsload/internal/outage"
 	"sqsgate/cmd/sqsload/report"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestSelectingBacklogs(t *testing.T) {

@@ -16,10 +16,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/cmd/sqsload/internal/cli"
+	"sqsgate/cmd/sqsload/internal/topic"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/sqs"
-	"sqsgate/cmd/sqsload/topic"
 )
 
 const (

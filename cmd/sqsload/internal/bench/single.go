@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"sqsgate/cmd/sqsload/internal/cli"
-	"sqsgate/cmd/sqsload/limits"
+	"sqsgate/cmd/sqsload/internal/limits"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"

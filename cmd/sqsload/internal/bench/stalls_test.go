@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/internal/backlog"
-	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/cmd/sqsload/internal/ledger"
 	"sqsgate/cmd/sqsload/report"
 )
 

@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"sqsgate/cmd/sqsload/internal/cli"
-	"sqsgate/cmd/sqsload/limits"
+	"sqsgate/cmd/sqsload/internal/limits"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"

@@ -15,11 +15,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/cmd/sqsload/internal/cli"
+	"sqsgate/cmd/sqsload/internal/topic"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/sqs"
-	"sqsgate/cmd/sqsload/topic"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"github.com/charmbracelet/x/term"
 	"github.com/dustin/go-humanize/english"
 
-	"sqsgate/cmd/sqsload/live"
+	"sqsgate/cmd/sqsload/internal/live"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/report"
 )

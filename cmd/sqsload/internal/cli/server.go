@@ -5,10 +5,10 @@ import (
 	"errors"
 	"os"
 
+	"sqsgate/cmd/sqsload/internal/topic"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/sqs"
-	"sqsgate/cmd/sqsload/topic"
 	"sqsgate/internal/ydb"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 
 	"sqsgate/cmd/sqsload/sqs"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // dialCounts connects to a server whose queues each have 30 visible messages and 5 in flight.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/cmd/sqsload/internal/topic"
 	"sqsgate/cmd/sqsload/sqs"
-	"sqsgate/cmd/sqsload/topic"
 )
 
 // Records is a kind of backlog that a Topic API writer makes.

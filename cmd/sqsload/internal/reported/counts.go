@@ -1,6 +1,6 @@
 package reported
 
-import "sqsgate/cmd/sqsload/ledger"
+import "sqsgate/cmd/sqsload/internal/ledger"
 
 // Counts returns a result as reports store and show it. checked is false for a run that receives nothing. Such a run has
 // no lost or missing messages, although its ledger awaits all of them, and earlier releases stored that count.

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 const roundTrip = 150 * time.Millisecond

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"sqsgate/gateway/catalog/internal/scheme"
-	snsentry "sqsgate/internal/sns/entry"
+	snsentry "sqsgate/gateway/sns/entry"
 )
 
 const (

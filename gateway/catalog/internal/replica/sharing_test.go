@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	snsentry "sqsgate/internal/sns/entry"
-	"sqsgate/internal/testcheck"
+	snsentry "sqsgate/gateway/sns/entry"
+	"sqsgate/internal/testing/testcheck"
 )
 
 func TestSharing(t *testing.T) {

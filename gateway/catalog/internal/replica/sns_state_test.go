@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	snsentry "sqsgate/internal/sns/entry"
+	snsentry "sqsgate/gateway/sns/entry"
 )
 
 const (

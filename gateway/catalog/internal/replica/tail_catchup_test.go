@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // Callers that arrive during a request share the next one. A request that hangs fails only its caller.

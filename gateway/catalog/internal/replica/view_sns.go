@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	snsentry "sqsgate/internal/sns/entry"
+	snsentry "sqsgate/gateway/sns/entry"
 )
 
 // SNSEntries returns the fully created SNS topics and subscriptions whose names have the prefix and sort after the given

@@ -15,10 +15,10 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // auditOf runs a scenario in virtual time, and returns its audit records.

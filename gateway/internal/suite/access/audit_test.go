@@ -16,10 +16,10 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestAuditRecordsChangesAndDenials(t *testing.T) {

@@ -10,11 +10,11 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/auth"
+	"sqsgate/gateway/auth/sigv4"
 	"sqsgate/gateway/declare"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestLastingWriteNeedsThePathWhateverQueuesExist(t *testing.T) {

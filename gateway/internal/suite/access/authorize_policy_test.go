@@ -20,12 +20,12 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway"
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/auth/sigv4"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 )
 
 // decisions returns the values of sqsgate_policy_decisions_total that are not zero.

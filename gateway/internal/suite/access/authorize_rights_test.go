@@ -12,11 +12,11 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/auth"
+	"sqsgate/gateway/auth/sigv4"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

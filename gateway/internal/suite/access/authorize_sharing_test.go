@@ -10,10 +10,10 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/auth"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/auth/sigv4"
 	"sqsgate/internal/audit"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 const shopUser = `{"AWS":"arn:aws:iam::000000000000:user/SHOP"}`

@@ -17,9 +17,9 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/sigv4"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/auth/sigv4"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // authStack is a stack with an administrator's key, a key for the queues whose

@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"sqsgate/gateway"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/sigv4"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/auth/sigv4"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestDefinitionNamesOnlyTheConsumersThatTheKeyMayList(t *testing.T) {

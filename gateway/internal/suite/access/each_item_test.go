@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/auth/sigv4"
 	"sqsgate/gateway/sns"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestEachActionNeedsEachPartOfItsSignature(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/auth"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/sigv4"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/auth/sigv4"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestExactNameCoversOnlyItsQueueAndConsumers(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/auth"
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 // An access key cannot exceed its limits, and other keys are unaffected.

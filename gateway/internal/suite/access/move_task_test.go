@@ -3,7 +3,7 @@ package access_test
 import (
 	"testing"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestDeniedMoveTaskNamesNoHiddenQueue(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/auth"
 	"sqsgate/gateway/declare"
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // These tests are about the mode "deny", which is the default with access keys.

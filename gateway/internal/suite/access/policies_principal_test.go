@@ -3,11 +3,11 @@ package access_test
 import (
 	"testing"
 
+	"sqsgate/gateway/auth/sigv4"
 	"sqsgate/gateway/declare"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 const unknownPrincipalWarning = "a principal that no access key has"

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestStartWarnsOfStoredPoliciesOfAnotherAccount(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/auth"
 	"sqsgate/gateway/declare"
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
+	"sqsgate/internal/testing/teststack"
 )
 
 func onCondition(operator, key, value string) string {

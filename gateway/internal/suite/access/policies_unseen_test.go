@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestLaggingGatewayAppliesTheDenyOfAnUnseenQueue(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/auth"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/auth/sigv4"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestLookupAddsAConsumerUnderTheRulesOfCreateQueue(t *testing.T) {

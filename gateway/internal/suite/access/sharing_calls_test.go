@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // This file has the calls of TestSharingProperty. Each asks the oracle first, and updates it if the call succeeds.

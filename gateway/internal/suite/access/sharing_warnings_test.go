@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"sqsgate/gateway/auth"
+	"sqsgate/gateway/console"
 	"sqsgate/gateway/declare"
-	"sqsgate/gateway/internal/console"
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestWhichPoliciesGetAWarning(t *testing.T) {

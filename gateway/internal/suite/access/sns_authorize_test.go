@@ -11,11 +11,11 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/auth"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/auth/sigv4"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // snsAuthStack has a key for everything, keys for some queues or SQS actions, and one for the names

@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/console"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/sigv4"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/auth/sigv4"
+	"sqsgate/gateway/console"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // An attribute that the catalog reads from the topic, but that the list lacks, would escape the check of rights.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"testing"
 
-	"sqsgate/gateway/internal/console"
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/gateway/console"
 	"sqsgate/internal/audit"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestBlockedGroupsAreCountedInTheAuditLog(t *testing.T) {

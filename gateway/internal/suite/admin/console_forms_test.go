@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/gateway/internal/console"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/console"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 var markedField = regexp.MustCompile(`data-field="([^"]*)">([^<]*)`)

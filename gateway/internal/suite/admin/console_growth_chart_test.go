@@ -11,10 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/gateway/internal/console"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/gateway/console"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/partition"
 )
 

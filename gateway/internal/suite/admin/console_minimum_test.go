@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/gateway/internal/console"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/console"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestConsoleCreatesAQueueWithPartitions(t *testing.T) {

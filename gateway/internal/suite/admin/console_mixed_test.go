@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 
 	"sqsgate/codec"
-	"sqsgate/gateway/internal/console"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/console"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // fail submits a form that must be rejected with a text.

@@ -23,11 +23,11 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/console"
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/gateway/console"
 	"sqsgate/internal/audit"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

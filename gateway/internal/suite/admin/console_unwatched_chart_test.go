@@ -12,9 +12,9 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
-	"sqsgate/gateway/internal/console"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/console"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/partition"
 	"sqsgate/topicd"
 )

@@ -16,9 +16,9 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/console"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/console"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/internal/ydb"
 )
 

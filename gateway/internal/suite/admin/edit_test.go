@@ -13,11 +13,11 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/console"
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/gateway/console"
 	"sqsgate/internal/audit"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestEditsReachBeyondTheReadaheadAndSurviveAFailover(t *testing.T) {

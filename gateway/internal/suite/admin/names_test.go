@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestAdminAPIExplainsAURLOrAnARN(t *testing.T) {

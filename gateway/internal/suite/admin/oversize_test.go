@@ -7,9 +7,9 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/console"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/console"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // An operator sees why a message is held, and can remove it in every way while workers keep polling.

@@ -17,8 +17,8 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

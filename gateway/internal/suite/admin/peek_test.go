@@ -14,9 +14,9 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/operator"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/operator"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestPeekAtAnyGateway(t *testing.T) {

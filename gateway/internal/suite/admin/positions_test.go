@@ -11,9 +11,9 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestAChangeTouchesOnlyThePreviewedPositions(t *testing.T) {

@@ -11,11 +11,11 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/console"
-	"sqsgate/gateway/internal/operator"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/gateway/console"
+	"sqsgate/gateway/operator"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 )
 
 func wantWarnings(t *testing.T, preview admin.ReplayPreview, want ...string) {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // fillUnequally writes about 3,000 messages to 20 partitions of the queue q in turns. Partition 0 gets a third of them.

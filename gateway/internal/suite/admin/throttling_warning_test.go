@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/console"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/console"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // throttlingWarnings returns a queue's warnings from an admin port that explains throttling. c may be nil.

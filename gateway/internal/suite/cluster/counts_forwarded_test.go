@@ -4,8 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // The owner cannot read the messages, so only the sender's record of its writes can count them.

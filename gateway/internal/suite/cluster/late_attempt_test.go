@@ -10,14 +10,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsgate/cluster/members"
+	"sqsgate/cluster/peers"
 	"sqsgate/gateway"
-	"sqsgate/gateway/homes"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
+	"sqsgate/gateway/broker/homes"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/internal/ydb"
-	"sqsgate/members"
-	"sqsgate/peers"
 	"sqsgate/topicd"
 )
 

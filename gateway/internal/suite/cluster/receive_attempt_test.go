@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // attemptQueue is a FIFO queue whose first shard has a message in each of three partitions.

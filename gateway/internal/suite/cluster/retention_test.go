@@ -6,9 +6,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 )
 
 // A queue without requests obeys a retention period that another gateway has raised: older

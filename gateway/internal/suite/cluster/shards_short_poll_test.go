@@ -12,8 +12,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"sqsgate/consumer/journal"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )

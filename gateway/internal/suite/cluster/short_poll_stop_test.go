@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestStoppingGatewayDoesNotReportABacklogAsEmpty(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 // A throttled FIFO send leaves no deduplication ID behind, at the queue owner or through another gateway.

@@ -10,12 +10,12 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/console"
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/gateway/console"
 	"sqsgate/internal/clock"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testfault"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/testserver"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/gateway"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"sqsgate/codec"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // eventText returns JSON events of exactly the given size, which zstd compresses about as well as real ones.

@@ -20,8 +20,8 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway"
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

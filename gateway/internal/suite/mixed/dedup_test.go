@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"sqsgate/codec"
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 func sendWithID(s *teststack.Stack, queueURL, body, group, id string) {

@@ -8,8 +8,8 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // A Topic API writer sets neither a key nor a producer ID. The copies go to a queue with several partitions.

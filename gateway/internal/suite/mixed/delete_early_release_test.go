@@ -8,7 +8,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 // Releases 0.1 and 0.2 stored the same record for their own topics and for discovered ones.

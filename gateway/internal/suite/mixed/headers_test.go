@@ -12,8 +12,8 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // awkwardHeaders returns a compressed record with more headers than SQS allows, and with names and values that it

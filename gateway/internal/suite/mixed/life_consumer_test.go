@@ -13,7 +13,7 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicreader"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 type (

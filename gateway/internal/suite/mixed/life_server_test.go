@@ -22,9 +22,9 @@ import (
 	"google.golang.org/grpc"
 
 	"sqsgate/gateway"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testpipe"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testpipe"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/topicd"
 	"sqsgate/topicd/store"
 )

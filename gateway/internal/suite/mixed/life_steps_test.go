@@ -13,8 +13,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testfault"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testfault"
 )
 
 // life is one queue with its SQS and Topic API clients. Its methods are the steps of a history.

@@ -8,8 +8,8 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // receiveRecord writes a record with attributes and further items to a new queue, and returns the attributes that

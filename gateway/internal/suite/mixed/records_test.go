@@ -12,8 +12,8 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func item(key, value string) codec.Item { return codec.Item{Key: key, Value: []byte(value)} }

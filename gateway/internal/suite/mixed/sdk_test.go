@@ -17,9 +17,9 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicwriter"
 	"google.golang.org/grpc"
 
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testpipe"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testpipe"
+	"sqsgate/internal/testing/testserver"
 )
 
 // openSDK connects YDB's SDK to the server in memory, so that it runs in virtual time. The caller closes it with closeSDK.

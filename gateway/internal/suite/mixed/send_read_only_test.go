@@ -3,7 +3,7 @@ package mixed_test
 import (
 	"testing"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestSendToChangefeedIsUnsupported(t *testing.T) {

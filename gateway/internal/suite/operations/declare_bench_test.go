@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"sqsgate/gateway/declare"
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // BenchmarkDeclaredTopics reports the CPU time for 1,000 declared SNS topics as a multiple of that for 100. Each topic

@@ -12,11 +12,11 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/auth"
 	"sqsgate/gateway/declare"
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
+	"sqsgate/gateway/sns/entry"
 	"sqsgate/internal/audit"
-	"sqsgate/internal/sns/entry"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 const conflictWarning = "conflicts with the stored state"

@@ -10,9 +10,9 @@ import (
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/declare"
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/declare"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

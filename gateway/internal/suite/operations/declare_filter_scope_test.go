@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/sns/entry"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestDeclaredFilterWarnsOfItsStoredScope(t *testing.T) {

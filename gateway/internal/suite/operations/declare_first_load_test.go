@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"sqsgate/gateway"
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 // receiveByDefaultPeriod puts the queue of [teststack.RunWithExistingTopic] into use without a MessageRetentionPeriod. Its

@@ -6,9 +6,9 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/declare"
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestLogFollowsDeclaredEntriesThroughDeletion(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func listQueuesRequest(s *teststack.Stack, prefix string) *http.Request {

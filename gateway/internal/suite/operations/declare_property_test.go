@@ -9,12 +9,12 @@ import (
 	"testing/synctest"
 
 	"sqsgate/gateway/declare"
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/sns/entry"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
-	"sqsgate/internal/testsize"
+	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

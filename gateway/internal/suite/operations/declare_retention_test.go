@@ -9,11 +9,11 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/sns/entry"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
+	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

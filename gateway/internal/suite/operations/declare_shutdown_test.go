@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

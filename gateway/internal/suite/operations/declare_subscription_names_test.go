@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // longName is the name of the queue q with the default consumer.

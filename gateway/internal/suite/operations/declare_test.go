@@ -8,8 +8,8 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/declare"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestDeclare(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/gateway/declare"
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestDeclareTopics(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"sqsgate/gateway"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // Scripts for LocalStack search the body for these patterns, and often ignore the status.

@@ -12,11 +12,11 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/console"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testfault"
-	"sqsgate/internal/testserver"
+	"sqsgate/gateway/console"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/testserver"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/gateway/forward"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/broker/forward"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestGatewayThatMissedARestoreCannotForward(t *testing.T) {

@@ -17,9 +17,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 	"sqsgate/topicd/store"
 )

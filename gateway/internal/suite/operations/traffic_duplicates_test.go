@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/gateway/internal/console"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/console"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func wantDuplicates(t *testing.T, s *teststack.Stack, want float64) {

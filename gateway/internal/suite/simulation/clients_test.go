@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 // simClient is a client of one queue.

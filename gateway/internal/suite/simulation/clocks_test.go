@@ -5,9 +5,9 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/clock"
-	"sqsgate/internal/testfault"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/teststack"
 )
 
 // The topic server's clock has a constant offset from the history's time. Each gateway's clock has an error relative to the

@@ -11,7 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/codec"
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )

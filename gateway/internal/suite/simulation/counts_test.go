@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 // counts is a response of GetQueueAttributes.

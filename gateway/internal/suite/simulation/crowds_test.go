@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 const (

@@ -13,9 +13,9 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/codec"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testfault"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )

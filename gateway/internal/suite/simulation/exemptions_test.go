@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
 )
 
 // exemption is something that the simulation tolerates. Its value quotes the identifier, the condition and

@@ -10,8 +10,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/consumer"
-	"sqsgate/gateway/forward"
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/gateway/broker/forward"
+	"sqsgate/internal/testing/teststack"
 )
 
 // The steps of this file and of shards_test.go set up moments that random faults rarely hit. They run one

@@ -13,9 +13,9 @@ import (
 
 	"sqsgate/consumer/journal"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/sns/entry"
-	"sqsgate/internal/testserver"
+	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/testing/testserver"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testfault"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/partition"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testfault"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/teststack"
 )
 
 // history records only the requests and responses that the simulated clients saw. A reported

@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"sqsgate/internal/testenv"
+	"sqsgate/internal/testing/testenv"
 )
 
 func TestMain(m *testing.M) {

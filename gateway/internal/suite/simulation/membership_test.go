@@ -3,7 +3,7 @@ package simulation_test
 import (
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 // membershipFaults affect the coordination node: a session expires, the tablet restarts, or all session

@@ -11,8 +11,8 @@ import (
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testfault"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/teststack"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 // simBatch is how many messages an operator sends between two replays.

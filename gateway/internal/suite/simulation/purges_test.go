@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 // purger fills every shard of a queue and purges it. A purge that succeeds removes every message that was

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 // simulated is a queue.

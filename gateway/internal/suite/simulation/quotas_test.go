@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 // simEnforcesQuotas reports whether the topic server of a seed delays writes above a partition's speed. That is

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 // simMaxReceives is the maxReceiveCount of a redriver's queue.

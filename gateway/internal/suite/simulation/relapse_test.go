@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 const (

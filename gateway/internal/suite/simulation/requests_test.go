@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // call sends a request to a random gateway. It returns nil if there is no valid response.

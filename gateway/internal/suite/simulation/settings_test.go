@@ -6,9 +6,9 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/sns/entry"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 const (

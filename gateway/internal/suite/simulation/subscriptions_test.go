@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sqsgate/gateway/internal/sns/topics"
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/gateway/sns/topics"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

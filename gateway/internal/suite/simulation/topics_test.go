@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"sqsgate/codec"
-	"sqsgate/gateway/internal/sns/topics"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/sns/entry"
-	"sqsgate/internal/testcheck"
+	"sqsgate/gateway/sns/entry"
+	"sqsgate/gateway/sns/topics"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/partition"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"sqsgate/gateway"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestDiscardedResponseDoesNotCount(t *testing.T) {

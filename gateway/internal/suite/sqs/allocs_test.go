@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 )
 
 // TestAllocs bounds the allocations of the six hot-path actions in the whole process without

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // The expected texts are AWS's verbatim responses, recorded in October 2026.

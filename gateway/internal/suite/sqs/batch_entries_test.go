@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // batchEntry is a message of a batch. Its ID is also its body.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 const ordersURL = `"QueueUrl":"http://127.0.0.1:9324/000000000000/orders"`

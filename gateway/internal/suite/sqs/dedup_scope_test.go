@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func scopeChange(scope string) object {

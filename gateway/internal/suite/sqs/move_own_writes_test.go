@@ -15,9 +15,9 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testfault"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testfault"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

@@ -13,9 +13,9 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestMoveTaskLeavesItsOwnReturns(t *testing.T) {

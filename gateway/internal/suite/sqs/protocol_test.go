@@ -10,8 +10,8 @@ import (
 	"sync"
 	"testing"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // This covers what the scripts of testdata/surface cannot express: unusual request forms and

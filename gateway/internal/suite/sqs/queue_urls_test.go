@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/gateway"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // Behind a proxy that keeps the path of the public URL, queues are found by the URLs that the gateway

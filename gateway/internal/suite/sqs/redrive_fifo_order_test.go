@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 // The group waits for its dead letter, and so does the poll, whichever gateway and shard serve it.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func (s *neighbors) wantRedriveWarnings(query string, want ...string) {

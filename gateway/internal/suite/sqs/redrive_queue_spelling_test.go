@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 // withDefaultConsumer ends the long spelling of a queue's name.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"sqsgate/codec"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // A Topic API writer can claim any send time. A queue that is younger than the message must still get its copy.

@@ -8,9 +8,9 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 )
 
 func depthOf(s *neighbors, queue string) consumer.Depth {

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/broker/movetask"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/gateway/movetask"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

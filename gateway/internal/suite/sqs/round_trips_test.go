@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 

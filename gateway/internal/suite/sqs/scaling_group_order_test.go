@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 const wouldReorder = "would reorder FIFO message groups"

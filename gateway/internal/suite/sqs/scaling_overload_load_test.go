@@ -19,9 +19,9 @@ import (
 	"github.com/aws/smithy-go"
 
 	"sqsgate/gateway"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
+	"sqsgate/internal/testing/teststack"
 	"sqsgate/partition"
 	"sqsgate/topicd"
 )

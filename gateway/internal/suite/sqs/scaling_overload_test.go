@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
 )
 
 var overloadSeed = flag.Uint64("overload.seed", 1, "seed of the groups, arrival times and retries in the overload tests; the bounds are those of seed 1")

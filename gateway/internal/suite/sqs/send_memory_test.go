@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 )
 
 func liveHeap() int64 {

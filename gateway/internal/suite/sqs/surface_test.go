@@ -18,8 +18,8 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"sqsgate/gateway"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 // TestSurface plays the scripts of testdata/surface against a whole gateway over a

@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testing/teststack"
 )
 
 // isNumber reports whether a member is a number in JSON. Queue attributes never are.

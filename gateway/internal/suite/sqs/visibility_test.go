@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
 )
 
 func TestUndeletedMessageReturnsAfterItsVisibilityTimeout(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 
 	"sqsgate/gateway"
-	"sqsgate/gateway/internal/teststack"
-	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
+	"sqsgate/internal/testing/teststack"
 )
 
 // Long polls that wait hold no memory for requests, however large they were and

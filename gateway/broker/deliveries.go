@@ -1,0 +1,159 @@
+package broker
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"sqsgate/gateway/broker/forward"
+	"sqsgate/gateway/sns/topics"
+	"sqsgate/partition"
+)
+
+const (
+	// unknownPartition is recorded as the partition of a message published to a FIFO SNS topic. Only the gateway that owns
+	// the topic knows the real partition.
+	unknownPartition = -1
+	// deliveriesTimeout limits a short poll's total wait for pending SNS deliveries.
+	deliveriesTimeout = 500 * time.Millisecond
+	// Operations other than receives wait up to publicationsTimeout for pending SNS messages to reach the queue. They wait
+	// for at most awaitedTopics SNS topics concurrently.
+	publicationsTimeout = time.Second
+	awaitedTopics       = 8
+	// reportWait limits how long one opReport request waits for SNS deliveries.
+	reportWait = 200 * time.Millisecond
+)
+
+// awaitDeliveries lets a short poll that follows Publish find the message, as a poll that follows SendMessage would.
+// It waits briefly until the SNS messages published through this gateway have reached q. The result is true if
+// a subscription reports that it has written to q.
+func (b *Broker) awaitDeliveries(ctx context.Context, q *Queue) (delivered bool) {
+	ctx, cancel := context.WithTimeout(ctx, deliveriesTimeout)
+	defer cancel()
+	for _, name := range b.published.topics() {
+		topic, _ := topics.NameOf(name)
+		subscription, ok := b.Topics.CursorOf(topic, q.Name)
+		if !ok {
+			continue
+		}
+		o := b.report(ctx, topic, &operation{kind: opReport, target: subscription})
+		delivered = b.noteDeliveries(q, &o) || delivered // After an error, the poll just misses the pending deliveries.
+	}
+	return delivered
+}
+
+// noteDeliveries records the offsets that an SNS subscription has written to a queue, and reports
+// whether there are any.
+func (b *Broker) noteDeliveries(q *Queue, o *outcome) bool {
+	if o.err != nil {
+		return false
+	}
+	for id, offset := range o.report.Wrote {
+		b.wrote(q, &partition.Result{Partition: id, Offset: offset})
+	}
+	return len(o.report.Wrote) > 0
+}
+
+// AwaitPublications waits until the SNS messages published through any gateway have reached a queue, so
+// that the caller's next operation finds them. It does not wait for a subscription that is failing, or
+// for longer than publicationsTimeout.
+func (b *Broker) AwaitPublications(ctx context.Context, q *Queue) {
+	b.awaitTopics(ctx, q, b.unfinishedPublications)
+}
+
+// awaitOwnPublications waits until the SNS messages recently published through this gateway have
+// reached a queue. It needs no DescribeTopic call.
+func (b *Broker) awaitOwnPublications(ctx context.Context, q *Queue) {
+	b.awaitTopics(ctx, q, func(_ context.Context, source *Queue) ([]forward.Written, error) {
+		return b.published.of(source.Name), nil
+	})
+}
+
+// listPublications returns, for each partition of an SNS topic, the offset of the last message whose delivery to wait for.
+type listPublications func(ctx context.Context, source *Queue) ([]forward.Written, error)
+
+// unfinishedPublications returns the last offset of each partition of an SNS topic that has uncommitted messages. It
+// asks the topic server, and so covers messages published through any gateway.
+func (b *Broker) unfinishedPublications(ctx context.Context, source *Queue) (last []forward.Written, err error) {
+	described, err := b.describe(ctx, source)
+	for _, p := range described {
+		if p.End > max(p.Start, p.Committed) {
+			last = append(last, forward.Written{Partition: p.Partition, Offset: p.End - 1})
+		}
+	}
+	return last, err
+}
+
+// awaitTopics runs awaitTopic for each topic that a queue is subscribed to.
+func (b *Broker) awaitTopics(ctx context.Context, q *Queue, list listPublications) {
+	subscribed := b.subscribed.topicsOf(b.Catalog, q.Name)
+	if len(subscribed) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, publicationsTimeout)
+	defer cancel()
+	var g errgroup.Group
+	g.SetLimit(awaitedTopics)
+	for _, topic := range subscribed {
+		if ctx.Err() != nil {
+			break
+		}
+		g.Go(func() error { return b.awaitTopic(ctx, q, topic, list) })
+	}
+	_ = g.Wait() // After an error, the caller's operation still runs, and misses only undelivered messages.
+}
+
+// awaitTopic waits until a queue's subscription has processed the listed SNS messages of a topic.
+func (b *Broker) awaitTopic(ctx context.Context, q *Queue, topic string, list listPublications) error {
+	subscription, ok := b.Topics.CursorOf(topic, q.Name)
+	if !ok {
+		return nil
+	}
+	source, err := b.LookupTopic(ctx, topic)
+	if err != nil {
+		return err
+	}
+	published, err := list(ctx, source)
+	if err != nil {
+		return err
+	}
+	op := &operation{kind: opReport, target: subscription, published: published}
+	for len(op.published) > 0 && ctx.Err() == nil {
+		o := b.report(ctx, topic, op)
+		b.noteDeliveries(q, &o)
+		if !o.pending {
+			return o.err
+		}
+	}
+	return nil
+}
+
+// topicReport returns the statuses of an SNS topic's subscriptions.
+func (b *Broker) topicReport(ctx context.Context, topic string) (*topics.Report, error) {
+	ctx, cancel := context.WithTimeout(ctx, depthTimeout)
+	defer cancel()
+	o := b.report(ctx, topic, &operation{kind: opReport})
+	return o.report, o.err
+}
+
+// report runs topics.Service.Report at the gateway that owns an SNS topic.
+func (b *Broker) report(ctx context.Context, topic string, op *operation) outcome {
+	q, err := b.LookupTopic(ctx, topic)
+	if err != nil {
+		return outcome{err: err}
+	}
+	return b.dispatch(ctx, q, op)
+}
+
+// offsets returns the highest offset of each known partition.
+func offsets(lists ...[]forward.Written) map[int64]int64 {
+	highest := make(map[int64]int64)
+	for _, w := range slices.Concat(lists...) {
+		if w.Partition != unknownPartition {
+			highest[w.Partition] = max(highest[w.Partition], w.Offset)
+		}
+	}
+	return highest
+}

@@ -1,0 +1,81 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"sqsgate/consumer"
+	"sqsgate/consumer/lease"
+	"sqsgate/gateway/broker/forward"
+	"sqsgate/gateway/operator"
+)
+
+// Edit applies an operator's action, such as delete or redrive, to messages that Peek has found, in order. It returns
+// how many it has changed, even after an error. For a redrive, the callback names each message's destination queue. A
+// *consumer.UnmovableError does not stop the work, and is returned at the end.
+func (b *Broker) Edit(ctx context.Context, q *Queue, action operator.Action, entries []PageEntry, target func(*operator.Message) string) (changed int, err error) {
+	for _, run := range byPartition(entries) {
+		e := &forward.Edit{Action: action.Name, Partition: run[0].Message.Partition}
+		for i := range run {
+			p := forward.Pick{Offset: run[i].Message.Offset, Receives: run[i].Receives}
+			if action.Moves {
+				p.Target = consumer.TargetOf(b.canonical(target(&run[i].Message)))
+			}
+			e.Picks = append(e.Picks, p)
+		}
+		o := b.dispatch(ctx, run[0].shard, &operation{kind: opEdit, edit: e})
+		if action.Moves {
+			b.noteMoves(run[0].shard)
+		}
+		changed += o.moved
+		if errors.As(o.err, new(*consumer.UnmovableError)) {
+			err = o.err
+		} else if o.err != nil {
+			return changed, o.err
+		}
+	}
+	return changed, err
+}
+
+// byPartition groups entries by partition, in the order in which the partitions first occur.
+func byPartition(entries []PageEntry) (runs [][]PageEntry) {
+	for _, e := range entries {
+		i := slices.IndexFunc(runs, func(run []PageEntry) bool { return run[0].Message.Partition == e.Message.Partition })
+		if i < 0 {
+			i = len(runs)
+			runs = append(runs, nil)
+		}
+		runs[i] = append(runs[i], e)
+	}
+	return runs
+}
+
+// edit applies an operator's action to messages of a queue that this gateway owns.
+func (b *Broker) edit(ctx context.Context, q *Queue, e *forward.Edit) (int, error) {
+	action, _ := operator.Find(e.Action) // Edit or validEdit has checked the name.
+	picks := make([]lease.Pick, len(e.Picks))
+	for i, p := range e.Picks {
+		picks[i] = lease.Pick(p)
+	}
+	return b.Consumer.Queue(q.spec).Edit(ctx, action.Input, e.Partition, picks)
+}
+
+func validEdit(e *forward.Edit) bool {
+	if e == nil || len(e.Picks) > operator.MaxMessageLimit {
+		return false
+	}
+	action, known := operator.Find(e.Action)
+	if !known {
+		return false
+	}
+	for _, p := range e.Picks {
+		if p.Offset < 0 || p.Offset >= 1<<offsetBits {
+			return false
+		}
+		if action.Moves && p.Target <= consumer.TargetSources {
+			return false
+		}
+	}
+	return true
+}

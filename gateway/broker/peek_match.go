@@ -1,0 +1,62 @@
+package broker
+
+import (
+	"bytes"
+	"encoding/base64"
+	"net/url"
+	"slices"
+	"strings"
+
+	"sqsgate/codec"
+	"sqsgate/consumer"
+	"sqsgate/gateway/broker/forward"
+	"sqsgate/gateway/sns/filter"
+)
+
+// matcher checks the contents of messages against a selection.
+type matcher struct {
+	broker     *Broker
+	queue      *Queue
+	decoder    *codec.Decoder
+	id         string
+	attributes url.Values
+	contains   []byte
+	policy     *filter.Policy
+}
+
+// newMatcher returns nil if the selection does not depend on the contents.
+func (b *Broker) newMatcher(q *Queue, s *forward.Selection, decoder *codec.Decoder) (_ consumer.Matcher, err error) {
+	if *s == (forward.Selection{Since: s.Since, Until: s.Until}) {
+		return nil, nil
+	}
+	m := &matcher{broker: b, queue: q, decoder: decoder, id: s.ID, contains: []byte(s.Contains)}
+	if m.attributes, err = url.ParseQuery(s.Attributes); err == nil {
+		m.policy, err = filter.Parse(s.Filter, filter.Body)
+	}
+	return m, err
+}
+
+func (s *matcher) Match(at consumer.Position, r codec.Record) (ok bool, cost int) {
+	m, _ := s.broker.opts.Encodings.Decode(r) // A receive skips invalid metadata too.
+	if s.id != "" && !strings.EqualFold(s.id, s.broker.messageID(s.queue, at, &m)) {
+		return false, 0
+	}
+	for name, values := range s.attributes {
+		matches := func(a codec.Attribute) bool { return a.Name == name && slices.Contains(values, shownValue(a)) }
+		if !slices.ContainsFunc(m.Attributes, matches) {
+			return false, 0
+		}
+	}
+	if len(s.contains) == 0 && s.policy == nil {
+		return true, 0
+	}
+	body, _, cost := plainBody(s.decoder, &m)
+	return bytes.Contains(body, s.contains) && s.policy.Selects(body), cost
+}
+
+func shownValue(a codec.Attribute) string {
+	if a.Binary() {
+		return base64.StdEncoding.EncodeToString(a.Value)
+	}
+	return string(a.Value)
+}

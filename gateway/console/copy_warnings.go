@@ -1,0 +1,62 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/operator"
+)
+
+// copyWarnings is the part of a form that warns if redriven or replayed messages would also reach other consumers.
+type copyWarnings struct {
+	// Link loads the warnings for the destination that the user has chosen.
+	Link string
+	// Deferred means that Sentences is not filled in. The browser then loads the warnings when that part of the
+	// form becomes visible.
+	Deferred  bool
+	Sentences []string
+}
+
+func copyWarningsLink(queue string, copies operator.Copies) string {
+	values := url.Values{"origins": {copies.Origins.String()}}
+	if copies.Replay {
+		values = url.Values{"replay_since": {strconv.FormatInt(copies.Since, 10)}}
+	}
+	return queuePath(queue) + "/messages/copy-warnings?" + values.Encode()
+}
+
+// warnOfCopies returns the warnings for a redrive or a replay. It never fails, because the user may proceed
+// without the warnings.
+func (c *Console) warnOfCopies(ctx context.Context, r *http.Request, copies operator.Copies) copyWarnings {
+	copies.To = c.nameIn(r, copies.To)
+	sentences, err := c.opts.Gateway.CopyWarnings(ctx, queueName(r), copies)
+	if err != nil && !errors.Is(err, admin.ErrInvalidQuery) { // The action itself reports an invalid destination.
+		sentences = []string{"The other consumers of the destination are not known: " + describe(err)}
+	}
+	return copyWarnings{Link: copyWarningsLink(queueName(r), copies), Sentences: sentences}
+}
+
+func (c *Console) copyWarningsView(ctx context.Context, r *http.Request, p *page) error {
+	origins, err := operator.ParseOrigins(p.Params.Get("origins"))
+	if err != nil {
+		return invalid("The parameter origins is not valid: %v.", err)
+	}
+	since, err := strconv.ParseInt(cmp.Or(p.Params.Get("replay_since"), "0"), 10, 64)
+	if err != nil {
+		return invalid("The parameter replay_since is not a number.")
+	}
+
+	p.template = "copy-warnings"
+	p.Data = c.warnOfCopies(ctx, r, operator.Copies{
+		To:      cmp.Or(p.Params.Get("to"), p.Params.Get("destination")),
+		Origins: origins,
+		Replay:  p.Params.Has("replay_since"),
+		Since:   since,
+	})
+	return nil
+}

@@ -1,0 +1,113 @@
+package overview
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/broker"
+	"sqsgate/gateway/catalog"
+)
+
+// describedConsumers limits how many of a topic's consumers one request fetches statistics for.
+const describedConsumers = 20
+
+type topicConsumer struct {
+	broker.TopicConsumer
+	consumerFigures
+}
+
+// inspectConsumers returns the consumers of a queue's topic, or nil after an error. Overview.inspect reports such errors.
+func (o *Overview) inspectConsumers(ctx context.Context, q *catalog.Queue) []topicConsumer {
+	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	defer cancel()
+
+	listed, err := o.broker.TopicConsumers(ctx, q)
+	if err != nil {
+		return nil
+	}
+	slices.SortStableFunc(listed, func(a, b broker.TopicConsumer) int { return cmp.Compare(rank(q, &a), rank(q, &b)) })
+
+	consumers := make([]topicConsumer, len(listed))
+	var describing sync.WaitGroup
+	for i := range listed {
+		c := &consumers[i]
+		c.TopicConsumer = listed[i]
+		if i < describedConsumers {
+			describing.Go(func() { c.consumerFigures = o.figuresOf(ctx, q, &listed[i]) })
+		}
+	}
+	describing.Wait()
+	return consumers
+}
+
+// rank returns the sort key for a consumer of the topic of q. Other applications' consumers come early,
+// because no other view shows their statistics.
+func rank(q *catalog.Queue, c *broker.TopicConsumer) int {
+	switch {
+	case c.Name == q.Consumer:
+		return 0
+	case c.Kind == broker.OtherConsumer:
+		return 1
+	}
+	return 2
+}
+
+// figuresOf returns the statistics of a YDB consumer, from the cache if possible.
+func (o *Overview) figuresOf(ctx context.Context, q *catalog.Queue, c *broker.TopicConsumer) consumerFigures {
+	key := consumerKey{topic: q.Topic, topicCreated: q.TopicCreated, consumer: c.Name}
+	if c.Entry != nil {
+		key.incarnation = c.Entry.Incarnation
+	}
+	return o.figures.get(ctx, key, func() consumerFigures { return o.describeConsumer(ctx, q, c) })
+}
+
+func (o *Overview) describeConsumer(ctx context.Context, q *catalog.Queue, c *broker.TopicConsumer) (figures consumerFigures) {
+	var checking sync.WaitGroup
+	if c.Entry != nil {
+		checking.Go(func() { figures.onlyFound = o.broker.Catalog.OnlyFound(ctx, c.Entry) })
+	}
+
+	if lag, err := o.broker.Catalog.Lag(ctx, q, c.Name); err == nil {
+		figures.uncommitted = &lag.Uncommitted
+		figures.removed = lag.Removed
+		figures.maybeRemoved = lag.MaybeRemoved
+		figures.hasSession = lag.HasSession
+	}
+
+	checking.Wait()
+	return figures
+}
+
+func shownConsumer(c *topicConsumer) admin.TopicConsumer {
+	out := admin.TopicConsumer{Name: c.Name, OnlyLookedUp: c.onlyFound, Uncommitted: c.uncommitted, StorageLimitBytes: c.StorageLimit}
+	if !c.Important {
+		out.KeptSeconds = new(int64(c.Kept / time.Second))
+	}
+	if c.Kind == broker.QueueConsumer && c.Entry != nil && !c.onlyFound {
+		out.ExpirySeconds = new(api.QueueInt(c.Entry.Attributes, api.AttrRetention))
+	}
+
+	// Report messages lost to retention only for other applications' consumers. The gateway may process messages well
+	// before it commits them, so for its own consumers the removal of uncommitted messages does not prove a loss.
+	if c.Kind == broker.OtherConsumer || c.onlyFound {
+		out.Removed = c.removed
+		out.MaybeRemoved = c.maybeRemoved
+	}
+
+	switch c.Kind {
+	case broker.QueueConsumer:
+		out.Kind = "queue"
+		out.UsedBy = c.Queue
+	case broker.SNSConsumer:
+		out.Kind = "sns_topic"
+		out.UsedBy = c.SNSTopic
+	case broker.OtherConsumer:
+		out.Kind = "other"
+	}
+	return out
+}

@@ -1,0 +1,92 @@
+package overview
+
+import (
+	"context"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/broker"
+	"sqsgate/gateway/broker/movetask"
+	"sqsgate/gateway/catalog"
+)
+
+// Mover does the work of a movetask.Runner: it moves messages between queues, and opens replays.
+type Mover struct {
+	overview *Overview
+	broker   *broker.Broker
+	// checkLoop returns an error if a moved message would return to the source as a new message.
+	checkLoop func(source, destination string) error
+}
+
+// NewMover returns a Mover for the queues of o. It moves nothing between queues for which checkLoop returns an error.
+func NewMover(o *Overview, checkLoop func(source, destination string) error) *Mover {
+	return &Mover{overview: o, broker: o.broker, checkLoop: checkLoop}
+}
+
+// MoveMessages moves up to maxMessages of a queue's visible messages. It implements movetask.Mover.
+func (m *Mover) MoveMessages(ctx context.Context, source, destination string, maxMessages int) (int, error) {
+	return m.moveForTask(source, destination, func(to string) (int, error) { return m.broker.Move(ctx, source, to, maxMessages) })
+}
+
+// MoveBelow is like MoveMessages, but moves only messages below the given end offsets, which come from EndOffsets. It
+// implements movetask.Bounder.
+func (m *Mover) MoveBelow(ctx context.Context, source, destination, ends string, maxMessages int) (int, error) {
+	return m.moveForTask(source, destination, func(to string) (int, error) { return m.broker.MoveBelow(ctx, source, to, ends, maxMessages) })
+}
+
+// moveForTask calls move after checking that the messages would not loop back to the source. For a task marked
+// Confined, it allows only destinations that currently use the source as their dead-letter queue.
+func (m *Mover) moveForTask(source, destination string, move func(destination string) (int, error)) (int, error) {
+	// StartMessageMoveTask rejects loops too, but earlier releases did not, and a new
+	// subscription can create one later.
+	if err := m.checkLoop(source, destination); err != nil {
+		return 0, &consumer.UnmovableError{Reason: err}
+	}
+
+	if tasks := m.broker.Catalog.Tasks(source); destination == "" && len(tasks) > 0 && tasks[0].Confined {
+		return m.broker.MoveToCurrentSources(source, move)
+	}
+	return move(destination)
+}
+
+// EndOffsets returns the current end offsets of a queue's partitions in encoded form, and how many messages a task
+// would move. It implements movetask.Bounder.
+func (m *Mover) EndOffsets(ctx context.Context, source string) (ends string, toMove int64, err error) {
+	q, err := m.broker.Lookup(ctx, source)
+	if err != nil {
+		return "", 0, err
+	}
+	ends, counts, err := m.broker.Ends(ctx, q)
+	return ends, counts.Visible + counts.Delayed, err
+}
+
+// CountBelow counts the messages of a queue that are below the given end offsets, which come from EndOffsets. It
+// implements movetask.Bounder.
+func (m *Mover) CountBelow(ctx context.Context, source, ends string) (consumer.Counts, error) {
+	return m.broker.CountBelow(ctx, source, ends)
+}
+
+// ReleaseRejected makes the messages that MoveMessages could not move visible again. It implements movetask.Releaser.
+func (m *Mover) ReleaseRejected(ctx context.Context, source string) error {
+	return m.broker.ReleaseRejected(ctx, source)
+}
+
+// VisibleMessages returns how many messages of a queue can be received. It implements movetask.Counter.
+func (m *Mover) VisibleMessages(ctx context.Context, name string) (int64, error) {
+	q, err := m.broker.Lookup(ctx, name)
+	if err != nil {
+		return 0, err
+	}
+	counts, err := m.broker.Counts(ctx, q)
+	return counts.Visible, err
+}
+
+// TaskWarnings returns warnings that name the other consumers that will also get the messages of a move task or a
+// replay. A movetask.Runner logs them.
+func (m *Mover) TaskWarnings(ctx context.Context, t catalog.Task) []string {
+	return taskWarnings(ctx, m.overview, &t)
+}
+
+// OpenReplay implements movetask.Replayer.
+func (m *Mover) OpenReplay(t catalog.Task, resumed bool) movetask.Rounds {
+	return openReplay(m.overview, t, resumed)
+}

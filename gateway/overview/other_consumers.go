@@ -1,0 +1,119 @@
+package overview
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"sqsgate/codec"
+	"sqsgate/gateway/broker"
+	"sqsgate/gateway/catalog"
+)
+
+const (
+	// namedConsumers limits how many consumers one warning lists.
+	namedConsumers = 20
+	// readersTimeout bounds the calls that show who reads a topic, and readerChecks limits how many of those calls
+	// run at a time.
+	readersTimeout = 3 * time.Second
+	readerChecks   = 8
+)
+
+// warnOfOthers lists, as warnings, the other consumers of a queue's topic that would get messages redriven or replayed to it.
+//
+// Other queues skip such a copy only if they existed when its original was written to the topic. The timestamp is
+// therefore the send time of the oldest original, in Unix milliseconds, or 0 if the originals were never in this queue.
+// Pass mixed=true if some messages may come from other queues.
+func (o *Overview) warnOfOthers(ctx context.Context, to *catalog.Queue, sent int64, mixed bool) []string {
+	consumers, err := o.readersOf(ctx, to)
+	if err != nil {
+		return []string{fmt.Sprintf("The copies for %s may reach other consumers too. Its topic could not be described: %v.", to.Name, err)}
+	}
+
+	recipient := codec.Recipient{Consumer: to.Consumer, SentMillis: sent}
+	reachesAll := sent == 0 || o.broker.CopiesToAllQueues
+	var always, younger, skipping []string
+	for _, c := range consumers {
+		switch {
+		case c.Name == to.Consumer:
+			continue
+		case c.Entry == nil || reachesAll:
+			always = append(always, consumerPhrase(&c))
+			continue
+		case !recipient.MaySkip(c.Name, c.Entry.Created):
+			created := time.Unix(c.Entry.Created, 0).UTC().Format(time.RFC3339)
+			younger = append(younger, fmt.Sprintf("%s (created %s)", consumerPhrase(&c), created))
+		}
+		skipping = append(skipping, consumerPhrase(&c))
+	}
+
+	var warnings []string
+	if len(always) > 0 {
+		warnings = append(warnings, fmt.Sprintf("The copies for %s also reach %s. "+
+			"To avoid that, send them to a retry queue that has its own topic.", to.Name, enumerate(always)))
+	}
+	if mixed && len(skipping) > 0 {
+		warnings = append(warnings, fmt.Sprintf("Any message that is not a dead letter of %s also reaches %s.", to.Name, enumerate(skipping)))
+	}
+	if len(younger) > 0 {
+		warnings = append(warnings, fmt.Sprintf("A copy for %s also reaches any consumer that is younger than its original. "+
+			"That can apply to %s.", to.Name, enumerate(younger)))
+	}
+	return warnings
+}
+
+// readersOf lists the consumers of a queue's topic. It attributes a non-default consumer to another application if the
+// consumer has never been used as a queue, or if that cannot be checked.
+func (o *Overview) readersOf(ctx context.Context, q *catalog.Queue) ([]broker.TopicConsumer, error) {
+	ctx, cancel := context.WithTimeout(ctx, readersTimeout)
+	defer cancel()
+
+	consumers, err := o.broker.TopicConsumers(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+
+	var checks errgroup.Group
+	checks.SetLimit(readerChecks)
+	for i, c := range consumers {
+		if c.Entry == nil || c.Name == q.Consumer || c.Name == o.broker.DefaultConsumer {
+			continue
+		}
+		checks.Go(func() error {
+			onlyFound, err := o.broker.Catalog.CheckOnlyFound(ctx, c.Entry)
+			if onlyFound || err != nil {
+				consumers[i] = broker.TopicConsumer{Name: c.Name, Kind: broker.OtherConsumer}
+			}
+			return ctx.Err()
+		})
+	}
+	return consumers, checks.Wait()
+}
+
+// consumerPhrase returns a phrase such as "the queue orders".
+func consumerPhrase(c *broker.TopicConsumer) string {
+	switch c.Kind {
+	case broker.QueueConsumer:
+		return "the queue " + c.Queue
+	case broker.SNSConsumer:
+		return "the SNS topic " + cmp.Or(c.SNSTopic, "with the consumer "+c.Name)
+	case broker.OtherConsumer:
+	}
+	return "the Topic API consumer " + c.Name
+}
+
+// enumerate joins at least one phrase, as in "a, b and c".
+func enumerate(phrases []string) string {
+	last := len(phrases) - 1
+	switch {
+	case last == 0:
+		return phrases[0]
+	case last >= namedConsumers:
+		return fmt.Sprintf("%s and %d more", strings.Join(phrases[:namedConsumers], ", "), len(phrases)-namedConsumers)
+	}
+	return strings.Join(phrases[:last], ", ") + " and " + phrases[last]
+}

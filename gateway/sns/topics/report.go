@@ -1,0 +1,45 @@
+package topics
+
+import (
+	"context"
+
+	"sqsgate/gateway/sns/entry"
+	"sqsgate/gateway/sns/fanout"
+)
+
+// Report is the state of a topic's subscriptions, as reported by the gateway that owns the topic. It is
+// part of the peer protocol.
+type Report struct {
+	// Statuses is keyed by each subscription's incarnation (its unique ID). LagError is why their lags are not known.
+	Statuses map[uint64]*fanout.Status `json:"statuses,omitempty"`
+	LagError string                    `json:"lag_error,omitempty"`
+	// Wrote holds the last offsets that one subscription has written to its queue, by partition.
+	Wrote map[int64]int64 `json:"wrote,omitempty"`
+	// Progress accompanies Statuses if the request names published messages. Release 0.18 sends none.
+	Progress *Progress `json:"progress,omitempty"`
+}
+
+// Report reports on a topic that this gateway owns. If subscription is 0, it returns the status of all
+// subscriptions. Otherwise it waits until that subscription has processed the SNS messages up
+// to the given offsets, by partition, or until ctx ends.
+func (s *Service) Report(ctx context.Context, name string, subscription uint64, published map[int64]int64) *Report {
+	q, _, ok := s.entries.Look(name)
+	if !ok {
+		return new(Report)
+	}
+	if subscription != 0 {
+		return &Report{Wrote: s.fanOut(&q).Await(ctx, subscription, published)}
+	}
+	statuses, err := s.fanOut(&q).Statuses(ctx)
+	if err != nil {
+		return &Report{Statuses: statuses, LagError: err.Error()}
+	}
+	return &Report{Statuses: statuses}
+}
+
+// CursorOf returns the unique ID of a queue's subscription to an SNS topic. It returns false if there is no such
+// subscription, or if it is a legacy one with a dedicated YDB consumer.
+func (s *Service) CursorOf(topic, queue string) (subscription uint64, ok bool) {
+	q, d, ok := s.entries.Delivery(entry.Subscription(topic, queue))
+	return q.Incarnation, ok && d.Stage == entry.Cursor
+}

@@ -1,0 +1,42 @@
+package topics
+
+import (
+	"log/slog"
+	"time"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/sns"
+	"sqsgate/gateway/sns/fanout"
+	"sqsgate/gateway/sns/notification"
+)
+
+func (s *Service) newSubscription(q *catalog.Queue) *fanout.Subscription {
+	sub := subscriptionOf(*q)
+	targets := &queues{
+		catalog:        s.opts.Catalog,
+		access:         s.opts.Access,
+		topicARN:       sns.TopicARN(s.opts.Region, s.opts.Account, sub.Topic),
+		rechecks:       s.rechecks,
+		urgentRechecks: s.urgentRechecks,
+	}
+	log := s.opts.Logger.With(slog.String("sns_topic", sub.Topic), slog.String("queue", sub.Queue))
+	return fanout.NewSubscription(targets, s.opts.Clock, log)
+}
+
+func (s *Service) settingsOf(q *catalog.Queue) *fanout.Settings {
+	sub := subscriptionOf(*q)
+	o := &s.opts
+	parsed, err := sns.SubscriptionSettingsOf(q.Attributes)
+	arn := sns.TopicARN(o.Region, o.Account, sub.Topic)
+	return &fanout.Settings{
+		Subscription: notification.Subscription{
+			ARN: arn + ":" + sub.ID, TopicARN: arn, FIFO: q.FIFO, Raw: parsed.Raw, Filter: parsed.Filter,
+			Endpoint: o.PublicURL, Encodings: o.Encodings,
+		},
+		Topic: sub.Topic, Queue: sub.Queue, DeadLetters: o.QueueName(parsed.DeadLetterARN),
+		Retention:     time.Duration(api.QueueInt(q.Attributes, api.AttrRetention)) * time.Second,
+		ExpiredBefore: q.ExpiredBefore, RetentionRaised: q.RetentionRaised, Restores: q.Restores,
+		PolicyBytes: len(q.Attributes[sns.AttrFilterPolicy]), Err: err,
+	}
+}

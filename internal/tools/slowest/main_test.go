@@ -1,0 +1,66 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"sqsgate/internal/testing/testcheck"
+)
+
+func TestSummarize(t *testing.T) {
+	const events = `{"Action":"build-output","Output":"x.go:1: undefined\n"}
+{"Action":"output","Package":"a","Test":"TestQuick","Output":"=== RUN   TestQuick\n"}
+{"Action":"output","Package":"a","Test":"TestQuick","Output":"a log of a passing test\n"}
+{"Action":"pass","Package":"a","Test":"TestQuick","Elapsed":0.5}
+{"Action":"output","Package":"a","Test":"TestSlow/case","Output":"got 1, want 2\n"}
+{"Action":"fail","Package":"a","Test":"TestSlow/case","Elapsed":2}
+{"Action":"pass","Package":"a","Test":"TestSlow/case","Elapsed":1}
+{"Action":"fail","Package":"a","Test":"TestSlow","Elapsed":3}
+{"Action":"output","Package":"a","Test":"TestHangs","Output":"panic: test timed out\n"}
+{"Action":"output","Package":"a","Output":"FAIL a\n"}
+{"Action":"fail","Package":"a","Elapsed":9}
+not an event
+`
+	var shown strings.Builder
+	slowest, _ := summarize(strings.NewReader(events), func(text string) { shown.WriteString(text) })
+	if want := "x.go:1: undefined\ngot 1, want 2\npanic: test timed out\nFAIL a\nnot an event\n"; shown.String() != want {
+		t.Errorf("showed %q, want %q", shown.String(), want)
+	}
+	if want := "slowest tests:\n     3.0 s  a TestSlow\n     0.5 s  a TestQuick\n"; slowest != want {
+		t.Errorf("listed %q, want %q", slowest, want)
+	}
+}
+
+func TestSkippedTestsAreListedWithTheirReasons(t *testing.T) {
+	const events = `{"Action":"output","Package":"a","Test":"TestOld/case","Output":"    a_test.go:5: starting\n"}
+{"Action":"output","Package":"a","Test":"TestOld/case","Output":"    a_test.go:7: the clone is shallow\n"}
+{"Action":"output","Package":"a","Test":"TestLong","Output":"    a_test.go:9: long; run \u0060make test-long\u0060\n"}
+{"Action":"output","Package":"a","Test":"TestOld/case","Output":"--- SKIP: TestOld/case (0.00s)\n"}
+{"Action":"skip","Package":"a","Test":"TestOld/case"}
+{"Action":"skip","Package":"a","Test":"TestLong"}
+{"Action":"skip","Package":"a","Test":"TestSilent"}
+{"Action":"skip","Package":"without/tests"}
+`
+	const want = "  a TestOld/case: the clone is shallow\n  a TestSilent: no reason given\n"
+	var shown string
+	show := func(text string) { shown += text }
+	_, skipped := summarize(strings.NewReader(events), show)
+
+	t.Setenv("SKIPPED_TESTS_FILE", "")
+	testcheck.Must(t, reportSkipped(skipped, show))
+	if want := "skipped tests:\n" + want; shown != want {
+		t.Errorf("showed %q, want %q", shown, want)
+	}
+
+	path := filepath.Join(t.TempDir(), "skipped")
+	testcheck.Must(t, os.WriteFile(path, []byte("earlier\n"), 0o600))
+	t.Setenv("SKIPPED_TESTS_FILE", path)
+	testcheck.Must(t, reportSkipped(skipped, show))
+
+	got, err := os.ReadFile(path)
+	if want := "earlier\n" + want; err != nil || string(got) != want {
+		t.Errorf("the file has %q, %v; want %q", got, err, want)
+	}
+}
