@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"sqsgate/internal/definition"
+	"sqsgate/gateway/api"
 )
 
 const (
@@ -78,7 +78,7 @@ func (s *Server) respond(x *exchange, body []byte, size int) error {
 	}
 	defer done()
 	if x.call.ListScope != "" {
-		x.Header().Set(definition.ListHeader, x.call.ListScope)
+		x.Header().Set(api.ListHeader, x.call.ListScope)
 	}
 	s.write(x, http.StatusOK, body)
 	if undelivered == nil {

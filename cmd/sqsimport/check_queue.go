@@ -10,7 +10,6 @@ import (
 
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway/api"
-	"sqsgate/internal/definition"
 )
 
 // errUnmovable marks a queue whose messages would not arrive as they are, or not only in that queue.
@@ -108,7 +107,7 @@ func (e *endpoint) checkDurable(ctx context.Context, out io.Writer) error {
 		return nil
 	}
 
-	var defined *definition.Queue
+	var defined *api.Definition
 	var err error
 	for _, name := range e.names() {
 		if defined, err = e.reportedDefinition(ctx, e.urls[name]); !isDenial(err) { // A queue's policy may deny it.

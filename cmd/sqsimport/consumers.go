@@ -12,7 +12,6 @@ import (
 
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway/api"
-	"sqsgate/internal/definition"
 )
 
 // These texts say what an import means for the consumers of other applications.
@@ -24,7 +23,7 @@ const (
 
 // noteConsumers names the other applications' consumers of a queue's topic. role names the server, which is a sqsgate.
 // defined is nil if its release reports no definitions.
-func noteConsumers(notes *migrate.Notes, queue string, defined *definition.Queue, role, effect string) {
+func noteConsumers(notes *migrate.Notes, queue string, defined *api.Definition, role, effect string) {
 	if defined == nil || defined.Others == nil {
 		notes.Notef("the %s's release does not report whether other applications have consumers on its topics; if so, %s", role, effect)
 		return
@@ -59,7 +58,7 @@ func (e *endpoint) noteSourceConsumers(plan *migrate.Plan, effect string) {
 
 // withoutDeclared returns the definition of a queue without the other consumers that the plan declares as queues.
 // Those have a note of their own.
-func withoutDeclared(plan *migrate.Plan, queue string, defined *definition.Queue) *definition.Queue {
+func withoutDeclared(plan *migrate.Plan, queue string, defined *api.Definition) *api.Definition {
 	if defined == nil || defined.Others == nil {
 		return defined
 	}
@@ -80,10 +79,10 @@ func (e *endpoint) noteTargetConsumers(ctx context.Context, out io.Writer) {
 	}
 
 	names := e.names()
-	definitions, err := readEach(ctx, names, func(ctx context.Context, name string) (*definition.Queue, error) {
+	definitions, err := readEach(ctx, names, func(ctx context.Context, name string) (*api.Definition, error) {
 		defined, err := e.reportedDefinition(ctx, e.urls[name])
 		if err != nil && !isUnknownAttribute(err) {
-			defined = &definition.Queue{Others: &definition.Consumers{Unknown: true}}
+			defined = &api.Definition{Others: &api.OtherConsumers{Unknown: true}}
 		}
 		return defined, ctx.Err()
 	})
@@ -102,7 +101,7 @@ func (e *endpoint) noteTargetConsumers(ctx context.Context, out io.Writer) {
 // consumer, which another application would then find past its unread messages.
 func (e *endpoint) mayOpen(name string) bool {
 	saved := e.saved[name]
-	return saved == nil || saved.Use() == definition.Used
+	return saved == nil || saved.Use() == api.ConsumerUsed
 }
 
 // reportUnopened notes the consumers that were only looked up. It returns an error for those that may be queues with messages.
@@ -115,7 +114,7 @@ func (e *endpoint) reportUnopened(plan *migrate.Plan, out io.Writer) error {
 	for _, name := range e.names() {
 		switch saved := e.saved[name]; {
 		case e.mayOpen(name):
-		case saved.Use() == definition.Unknown:
+		case saved.Use() == api.ConsumerUnknown:
 			doubtful = append(doubtful, name)
 		case saved.OnlyLookedUp() && plan.Find(name) == nil:
 			notes.Notef("queue %q: its messages are not moved, because its consumer was only looked up and may be another application's; %s", name, remedy)
@@ -139,7 +138,7 @@ func (e *endpoint) isOthersConsumer(ctx context.Context, queueURL string) bool {
 	}
 
 	defined, err := e.reportedDefinition(ctx, &queueURL)
-	if err != nil || defined.Use != definition.LookedUp || len(defined.Attributes) > 0 {
+	if err != nil || defined.Use != api.ConsumerLookedUp || len(defined.Attributes) > 0 {
 		return false
 	}
 	tags, err := e.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: &queueURL})

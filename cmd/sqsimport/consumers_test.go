@@ -9,7 +9,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway"
-	"sqsgate/internal/definition"
+	"sqsgate/gateway/api"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/testing/testsize"
@@ -27,7 +27,7 @@ func newServerBeside(t *testing.T, consumer string) *server {
 
 // respondAs gives the responses in which an earlier release differs, for a queue without attributes on an existing topic.
 func respondAs(release, request string) (status int, body string) {
-	asksDefinition := strings.Contains(request, definition.Attribute)
+	asksDefinition := strings.Contains(request, api.AttrDefinition)
 	switch {
 	case release == "0.9" && asksDefinition:
 		return http.StatusOK, `{"Attributes":{"YdbDefinition":"{\"existing_topic\":true}"}}`

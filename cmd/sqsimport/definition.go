@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
-	"sqsgate/internal/definition"
 )
 
 // serverKind says how the queues of an endpoint are read.
@@ -70,7 +69,7 @@ func releasedTopicSettings() []string {
 
 // readDefinition returns the definition of a sqsgate's queue, or nil if its release reports none. It adds the Ydb
 // attributes that the plan needs to effective.
-func (e *endpoint) readDefinition(ctx context.Context, queueURL string, effective map[string]string) (*definition.Queue, error) {
+func (e *endpoint) readDefinition(ctx context.Context, queueURL string, effective map[string]string) (*api.Definition, error) {
 	defined, err := e.reportedDefinition(ctx, &queueURL)
 	if isUnknownAttribute(err) {
 		return nil, e.readExtensions(ctx, queueURL, effective)
@@ -89,15 +88,15 @@ func (e *endpoint) readDefinition(ctx context.Context, queueURL string, effectiv
 	return defined, err
 }
 
-func (e *endpoint) reportedDefinition(ctx context.Context, queueURL *string) (*definition.Queue, error) {
-	reported, err := e.namedAttributes(ctx, queueURL, definition.Attribute)
+func (e *endpoint) reportedDefinition(ctx context.Context, queueURL *string) (*api.Definition, error) {
+	reported, err := e.namedAttributes(ctx, queueURL, api.AttrDefinition)
 	if err != nil {
 		return nil, err
 	}
 
-	defined := new(definition.Queue)
-	if err := json.Unmarshal([]byte(reported[definition.Attribute]), defined); err != nil {
-		return nil, fmt.Errorf("decoding %s: %w", definition.Attribute, err)
+	defined := new(api.Definition)
+	if err := json.Unmarshal([]byte(reported[api.AttrDefinition]), defined); err != nil {
+		return nil, fmt.Errorf("decoding %s: %w", api.AttrDefinition, err)
 	}
 	return defined, nil
 }

@@ -20,7 +20,6 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/declare"
 	snsrules "sqsgate/gateway/sns"
-	"sqsgate/internal/definition"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/topicd"
@@ -68,7 +67,7 @@ func (s *server) describeAll() map[string]values {
 	urls, _, err := s.listQueues(ctx, "")
 	testcheck.Must(s.t, err)
 	for _, queueURL := range urls {
-		attributes, err := s.namedAttributes(ctx, &queueURL, append(api.QueueAttributeNames(), api.AttrArn, definition.Attribute)...)
+		attributes, err := s.namedAttributes(ctx, &queueURL, append(api.QueueAttributeNames(), api.AttrArn, api.AttrDefinition)...)
 		testcheck.Must(s.t, err)
 		tags, err := s.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: &queueURL})
 		testcheck.Must(s.t, err)
@@ -272,7 +271,7 @@ func TestSavedDefinitionsLeaveAnotherApplicationsTopic(t *testing.T) {
 	owner.create("feed", settings)
 	want := owner.describeAll()
 	feed := want[signedARN+"feed"]
-	feed[definition.Attribute] = strings.Replace(feed[definition.Attribute], `"other_consumers":{}`, `"other_consumers":{"names":["reader"]}`, 1)
+	feed[api.AttrDefinition] = strings.Replace(feed[api.AttrDefinition], `"other_consumers":{}`, `"other_consumers":{"names":["reader"]}`, 1)
 
 	reader.apply(plan)
 	wantSame(t, "the owner's topic", owner.describeAll(), want)
@@ -312,7 +311,7 @@ func TestMoveCreatesQueuesWithTheExtensionsThatTheTargetKnows(t *testing.T) {
 	var notes strings.Builder
 	to = newServer(t, "")
 	testcheck.Must(t, to.without("Ydb").createQueues(t.Context(), plan, &notes))
-	wantSame(t, "the queue of another server", to.describeAll()[signedARN+"jobs"][definition.Attribute], `{"attributes":{"DelaySeconds":"5"},"other_consumers":{},"default_consumer":"ydb-sqs-consumer"}`)
+	wantSame(t, "the queue of another server", to.describeAll()[signedARN+"jobs"][api.AttrDefinition], `{"attributes":{"DelaySeconds":"5"},"other_consumers":{},"default_consumer":"ydb-sqs-consumer"}`)
 	wantNotes(t, notes.String(), "its Ydb attributes are left out at the target")
 }
 
@@ -322,9 +321,9 @@ func TestDefinitionIsReadOnlyAndNotInAll(t *testing.T) {
 
 	all, err := s.attributes(t.Context(), new("jobs"))
 	testcheck.Must(t, err)
-	wantSame(t, "the definition in All", all[definition.Attribute], "")
+	wantSame(t, "the definition in All", all[api.AttrDefinition], "")
 
-	_, err = s.SetQueueAttributes(t.Context(), &sqs.SetQueueAttributesInput{QueueUrl: new("jobs"), Attributes: values{definition.Attribute: "{}"}})
+	_, err = s.SetQueueAttributes(t.Context(), &sqs.SetQueueAttributesInput{QueueUrl: new("jobs"), Attributes: values{api.AttrDefinition: "{}"}})
 	wantError(t, err, "InvalidAttributeName")
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsgate/gateway/api"
-	"sqsgate/internal/definition"
 	"sqsgate/internal/retry"
 )
 
@@ -147,7 +146,7 @@ func (c *orderCheck) end(ctx context.Context, moved int64, complete bool) error 
 // which omits those that a worker has deleted, and exact is false.
 func (c *orderCheck) written(ctx context.Context) (count int64, exact bool, err error) {
 	if c.target.kind == sqsgateWithShards {
-		written, err := c.target.topicSetting(ctx, c.name, definition.WrittenAttribute)
+		written, err := c.target.topicSetting(ctx, c.name, api.AttrWrittenMessages)
 		if !isUnknownAttribute(err) {
 			return int64(written), err == nil, explainCount(err)
 		}

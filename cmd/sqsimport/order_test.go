@@ -15,7 +15,7 @@ import (
 
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway"
-	"sqsgate/internal/definition"
+	"sqsgate/gateway/api"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/topicd"
@@ -57,7 +57,7 @@ func TestNothingMovesBehindNewerMessages(t *testing.T) {
 	from, to := newFIFOServers(t, 2)
 	to.sendInGroup("new")
 
-	_, _, err := moveMessages(t.Context(), from, to.without(definition.WrittenAttribute))
+	_, _, err := moveMessages(t.Context(), from, to.without(api.AttrWrittenMessages))
 	wantErrorIs(t, err, errWouldReorder)
 
 	to.wantBodies(fifoQueue, "ne") // A worker keeps the queue empty.
@@ -214,7 +214,7 @@ func TestSecondPassMovesAStraggler(t *testing.T) {
 func TestInexactCountIsNotKept(t *testing.T) {
 	t.Parallel()
 	from, to := newFIFOServers(t, 2)
-	_, _, err := moveMessages(t.Context(), from, to.without(definition.WrittenAttribute))
+	_, _, err := moveMessages(t.Context(), from, to.without(api.AttrWrittenMessages))
 	testcheck.Must(t, err)
 	to.wantMovedTag("")
 }
@@ -253,7 +253,7 @@ func TestTargetInMemoryNeedsAFlag(t *testing.T) {
 
 	_, _, err := moveMessages(t.Context(), from, to)
 	wantErrorIs(t, err, errInMemory)
-	_, _, err = moveMessages(t.Context(), from, to.denying(definition.Attribute))
+	_, _, err = moveMessages(t.Context(), from, to.denying(api.AttrDefinition))
 	wantError(t, err, "did not say whether it keeps its data in memory")
 	to.wantBodies("q", "")
 

@@ -10,7 +10,6 @@ import (
 
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway/api"
-	"sqsgate/internal/definition"
 )
 
 // readQueues translates the endpoint's queues.
@@ -22,7 +21,7 @@ func (e *endpoint) readQueues(ctx context.Context, prefix string) (*migrate.Plan
 	e.listScope = scope
 
 	plan := &migrate.Plan{RequestedRegion: e.Options().Region}
-	if scope == definition.ListRestricted {
+	if scope == api.ListRestricted {
 		plan.Unreadf("the access key is restricted to certain queues, so any others are left out")
 	}
 	for len(urls) > 0 {
@@ -89,7 +88,7 @@ func (e *endpoint) noteNoQueues(plan *migrate.Plan, prefix string) {
 type listedQueue struct {
 	url              string
 	attributes, tags map[string]string
-	defined          *definition.Queue
+	defined          *api.Definition
 	// leftOut is the reason why the queue was not read, and tagsErr why only its tags were not.
 	leftOut, tagsErr error
 }

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"sqsgate/cmd/internal/migrate"
-	"sqsgate/internal/definition"
+	"sqsgate/gateway/api"
 	"sqsgate/internal/testing/testcheck"
 )
 
@@ -51,7 +51,7 @@ func TestEveryPhaseTakesQueuesSideBySide(t *testing.T) {
 		})
 	}
 
-	_, _, err := moveMessages(t.Context(), meeting(from, definition.Attribute), meeting(to, "SetQueueAttributes", definition.Attribute))
+	_, _, err := moveMessages(t.Context(), meeting(from, api.AttrDefinition), meeting(to, "SetQueueAttributes", api.AttrDefinition))
 	testcheck.Must(t, err)
 }
 
@@ -64,19 +64,19 @@ func TestEarlierReleasesGetNotesAboutWhatTheyDoNotReport(t *testing.T) {
 	testcheck.Must(t, err)
 	proxy := httputil.NewSingleHostReverseProxy(address)
 	proxy.ModifyResponse = func(r *http.Response) error {
-		r.Header.Del(definition.ListHeader)
+		r.Header.Del(api.ListHeader)
 		return nil
 	}
 	web := httptest.NewServer(proxy)
 	t.Cleanup(web.Close)
 
 	withoutFields := to.filtered(func(_, request string) (int, string) {
-		if strings.Contains(request, definition.Attribute) {
+		if strings.Contains(request, api.AttrDefinition) {
 			return http.StatusOK, `{"Attributes":{"YdbDefinition":"{}"}}`
 		}
 		return 0, ""
 	})
-	for _, target := range []*server{withoutFields, to.without(definition.Attribute)} {
+	for _, target := range []*server{withoutFields, to.without(api.AttrDefinition)} {
 		_, notes, err := moveMessages(t.Context(), &server{url: web.URL}, target)
 		testcheck.Must(t, err)
 		wantSame(t, "whether the list is noted", strings.Contains(notes, "whether its lists are complete"), true)

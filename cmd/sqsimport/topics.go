@@ -13,7 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns/types"
 
 	"sqsgate/cmd/internal/migrate"
-	"sqsgate/internal/definition"
+	"sqsgate/gateway/api"
 )
 
 // maxListed bounds a list of topics or subscriptions, and its pages.
@@ -60,7 +60,7 @@ func (r topicReader) read(ctx context.Context, prefix string) error {
 			return nil, nil, err
 		}
 		served = true
-		restricted = restricted || listScopeOf(page.ResultMetadata) == definition.ListRestricted
+		restricted = restricted || listScopeOf(page.ResultMetadata) == api.ListRestricted
 		return page.Topics, page.NextToken, nil
 	})
 	temporary := isTransient(err) || (r.plan.FromSqsgate && isOutage(err))

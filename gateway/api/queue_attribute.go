@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"sqsgate/codec"
-	"sqsgate/internal/definition"
 )
 
 // The names of queue attributes that rules refer to.
@@ -110,7 +109,7 @@ func ruleOf(name string) (attrRule, bool) {
 		return attrRule{kind: attrJSON}, true
 	case AttrVisible, AttrNotVisible, AttrDelayed, AttrCreated, AttrModified, AttrArn:
 		return attrRule{kind: attrComputed}, true
-	case definition.Attribute, definition.WrittenAttribute:
+	case AttrDefinition, AttrWrittenMessages:
 		return attrRule{kind: attrComputed, onRequest: true}, true
 	case AttrMinActivePartitions, AttrMaxActivePartitions:
 		return attrRule{kind: attrInt, min: 1, max: 10000, onRequest: true}, true

@@ -6,7 +6,6 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
-	"sqsgate/internal/native"
 )
 
 // Names converts between queue names, ARNs and topics. Database is an absolute path, and QueueRoot is relative to it.
@@ -25,7 +24,7 @@ type QueueARN struct {
 // ParseARN returns false if text is not the ARN of a queue.
 func ParseARN(text string) (QueueARN, bool) {
 	const fields = 6
-	f := strings.SplitN(native.CloudARN(text), ":", fields)
+	f := strings.SplitN(api.CloudARN(text), ":", fields)
 	if len(f) < fields || f[5] == "" {
 		return QueueARN{}, false
 	}
@@ -45,7 +44,7 @@ func (n *Names) NameOfARN(text string) string {
 	if !ok {
 		return ""
 	}
-	if a.Yandex && strings.HasPrefix(a.name, native.PathPrefix) { // YDB's own SQS
+	if a.Yandex && strings.HasPrefix(a.name, api.NativePathPrefix) { // YDB's own SQS
 		name, _ := n.NativeName(a.name)
 		return name
 	}
@@ -65,7 +64,7 @@ func (n *Names) canonical(name string) string {
 // NativeName converts the path of a queue URL from YDB's built-in SQS API to a queue name. It returns false if the path
 // is malformed, or if its topic is outside QueueRoot.
 func (n *Names) NativeName(path string) (string, bool) {
-	q, ok := native.ParsePath(path)
+	q, ok := api.ParseNativePath(path)
 	if !ok {
 		return "", false
 	}

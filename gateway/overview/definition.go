@@ -11,7 +11,6 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
-	"sqsgate/internal/definition"
 )
 
 const (
@@ -25,7 +24,7 @@ const (
 // queue, and does not fail if the topic cannot be described. It names only the consumers whose queues the caller
 // may list, and counts the others.
 func (o *Overview) Definition(ctx context.Context, q *catalog.Queue, mayList func(queue string) bool) string {
-	d := definition.Queue{Attributes: q.Attributes, ExistingTopic: !q.OnOwnTopic(), Use: o.useOf(ctx, q)}
+	d := api.Definition{Attributes: q.Attributes, ExistingTopic: !q.OnOwnTopic(), Use: o.useOf(ctx, q)}
 	if len(q.Attributes)+len(q.Tags) == 0 {
 		d.UnusedConsumer = o.broker.Catalog.AltersOnUse(ctx, q)
 	}
@@ -39,31 +38,31 @@ func (o *Overview) Definition(ctx context.Context, q *catalog.Queue, mayList fun
 
 // useOf reports whether a queue with a non-default consumer (topic@consumer) has been used, or has only been looked up.
 // It returns "" for the default consumer.
-func (o *Overview) useOf(ctx context.Context, q *catalog.Queue) definition.Use {
+func (o *Overview) useOf(ctx context.Context, q *catalog.Queue) api.ConsumerUse {
 	if _, consumer := api.SplitName(q.Name); consumer == "" {
 		return ""
 	}
 
 	switch onlyFound, err := o.broker.Catalog.CheckOnlyFound(ctx, q); {
 	case err != nil:
-		return definition.Unknown
+		return api.ConsumerUnknown
 	case onlyFound:
-		return definition.LookedUp
+		return api.ConsumerLookedUp
 	}
-	return definition.Used
+	return api.ConsumerUsed
 }
 
 // consumersOfOthers returns the consumers that other applications have on the topic of q. A consumer that was looked
 // up as a queue but never used counts as another application's.
-func (o *Overview) consumersOfOthers(ctx context.Context, q *catalog.Queue, mayList func(queue string) bool) *definition.Consumers {
+func (o *Overview) consumersOfOthers(ctx context.Context, q *catalog.Queue, mayList func(queue string) bool) *api.OtherConsumers {
 	all, err := o.broker.TopicConsumers(ctx, q)
 	all = slices.DeleteFunc(all, func(one broker.TopicConsumer) bool { return one.Name == q.Consumer })
 	uses := o.usesOf(ctx, all)
 
-	others := &definition.Consumers{Unknown: err != nil || slices.Contains(uses, definition.Unknown)}
+	others := &api.OtherConsumers{Unknown: err != nil || slices.Contains(uses, api.ConsumerUnknown)}
 	for i, one := range all {
 		switch {
-		case one.Kind != broker.OtherConsumer && uses[i] != definition.LookedUp:
+		case one.Kind != broker.OtherConsumer && uses[i] != api.ConsumerLookedUp:
 		case mayList(one.Queue):
 			others.Names = append(others.Names, one.Name)
 		default:
@@ -74,11 +73,11 @@ func (o *Overview) consumersOfOthers(ctx context.Context, q *catalog.Queue, mayL
 }
 
 // usesOf calls useOf in parallel for each consumer that is a queue.
-func (o *Overview) usesOf(ctx context.Context, consumers []broker.TopicConsumer) []definition.Use {
+func (o *Overview) usesOf(ctx context.Context, consumers []broker.TopicConsumer) []api.ConsumerUse {
 	ctx, cancel := context.WithTimeout(ctx, usesTimeout)
 	defer cancel()
 
-	uses := make([]definition.Use, len(consumers))
+	uses := make([]api.ConsumerUse, len(consumers))
 	var group errgroup.Group
 	group.SetLimit(maxUseChecks)
 	for i, one := range consumers {
@@ -90,6 +89,6 @@ func (o *Overview) usesOf(ctx context.Context, consumers []broker.TopicConsumer)
 		}
 	}
 
-	_ = group.Wait() // useOf reports a failure as definition.Unknown.
+	_ = group.Wait() // useOf reports a failure as api.ConsumerUnknown.
 	return uses
 }

@@ -7,7 +7,6 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/sns/filter"
-	"sqsgate/internal/native"
 )
 
 // Protocol is the only protocol of subscriptions.
@@ -113,7 +112,7 @@ func checkRedrivePolicy(value string) (string, error) {
 	if target == "" {
 		return "", Invalid(InvalidDeadLetterARN)
 	}
-	if stored := native.CloudARN(target); stored != target {
+	if stored := api.CloudARN(target); stored != target {
 		text, err := json.Marshal(map[string]string{"deadLetterTargetArn": stored})
 		return string(text), err
 	}

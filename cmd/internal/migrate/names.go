@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
-	"sqsgate/internal/native"
 )
 
 // QueueName returns sqsgate's name for a queue of the source. arn is empty if the source reports none.
@@ -20,26 +19,26 @@ func QueueName(queueURL, arn string) string {
 }
 
 // NativeQueue parses a queue URL of YDB's own SQS. It returns false for other URLs.
-func NativeQueue(queueURL string) (native.Queue, bool) {
+func NativeQueue(queueURL string) (api.NativeQueue, bool) {
 	u, err := url.Parse(queueURL)
 	if err != nil {
-		return native.Queue{}, false
+		return api.NativeQueue{}, false
 	}
 
-	_, rest, _ := strings.Cut(u.Path, native.PathPrefix) // the endpoint can have a path of its own
-	return native.ParsePath(native.PathPrefix + rest)
+	_, rest, _ := strings.Cut(u.Path, api.NativePathPrefix) // the endpoint can have a path of its own
+	return api.ParseNativePath(api.NativePathPrefix + rest)
 }
 
 func nameOfARN(arn string) string {
 	name := arn[strings.LastIndexByte(arn, ':')+1:]
-	if q, ok := native.ParsePath(name); ok {
+	if q, ok := api.ParseNativePath(name); ok {
 		return nativeName(q)
 	}
 	return name
 }
 
 // nativeName returns the name by which clients of YDB's own SQS ask for a queue.
-func nativeName(q native.Queue) string {
+func nativeName(q api.NativeQueue) string {
 	if q.Consumer == api.DefaultConsumer {
 		return q.Topic
 	}

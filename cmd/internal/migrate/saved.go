@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
-	"sqsgate/internal/definition"
 )
 
 // SavedQueue is a queue of another sqsgate.
@@ -15,7 +14,7 @@ type SavedQueue struct {
 	// Effective has the values that GetQueueAttributes returns. It may lack the topic settings if none was set.
 	Effective map[string]string
 	// Definition is nil if the source's release does not report one.
-	Definition *definition.Queue
+	Definition *api.Definition
 }
 
 // AddSaved adds a queue of another sqsgate with the attributes that were set.

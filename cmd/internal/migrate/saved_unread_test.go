@@ -3,13 +3,13 @@ package migrate
 import (
 	"testing"
 
-	"sqsgate/internal/definition"
+	"sqsgate/gateway/api"
 )
 
 func TestSettingThatAnOutageHidesIsUnread(t *testing.T) {
 	for effective, wantUnread := range map[string]bool{"": true, "2": false, "4": false} {
 		plan := &Plan{FromSqsgate: true}
-		plan.AddSaved(SavedQueue{Name: "events", Effective: map[string]string{"YdbMinActivePartitions": effective}, Definition: new(definition.Queue)})
+		plan.AddSaved(SavedQueue{Name: "events", Effective: map[string]string{"YdbMinActivePartitions": effective}, Definition: new(api.Definition)})
 		plan.AddTopic(Topic{ARN: "news", Attributes: map[string]string{"YdbTopic": "events", "YdbMinActivePartitions": "2"}})
 
 		if plan.HasUnread() != wantUnread {

@@ -6,30 +6,29 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/sns"
-	"sqsgate/internal/definition"
 )
 
 // Use says whether the queue's consumer is its own. Where the source cannot say so, an attribute or a tag shows that
 // the queue was more than looked up.
-func (s *SavedQueue) Use() definition.Use {
+func (s *SavedQueue) Use() api.ConsumerUse {
 	if _, consumer := api.SplitName(s.Name); consumer == "" {
-		return definition.Used
+		return api.ConsumerUsed
 	}
 
-	reported := cmp.Or(s.Definition, new(definition.Queue))
+	reported := cmp.Or(s.Definition, new(api.Definition))
 	switch {
-	case reported.Use == definition.LookedUp:
-		return definition.LookedUp
-	case reported.Use == definition.Used && !reported.UnusedConsumer, s.hasSettings():
-		return definition.Used
+	case reported.Use == api.ConsumerLookedUp:
+		return api.ConsumerLookedUp
+	case reported.Use == api.ConsumerUsed && !reported.UnusedConsumer, s.hasSettings():
+		return api.ConsumerUsed
 	}
 
 	// UnusedConsumer proves nothing: it is also set for a queue in use whose topic the gateway may not alter.
-	return definition.Unknown
+	return api.ConsumerUnknown
 }
 
 // OnlyLookedUp reports whether the source says that nothing but a lookup has made the consumer a queue.
-func (s *SavedQueue) OnlyLookedUp() bool { return s.Use() == definition.LookedUp && !s.hasSettings() }
+func (s *SavedQueue) OnlyLookedUp() bool { return s.Use() == api.ConsumerLookedUp && !s.hasSettings() }
 
 // hasSettings reports whether the queue is known to have been given an attribute or a tag.
 func (s *SavedQueue) hasSettings() bool {
@@ -89,7 +88,7 @@ func (p *Plan) DropUnreferenced(match func(*Queue) bool) (dropped []string) {
 // NoteDoubtfulConsumers notes the remaining queues whose consumers may be other applications'.
 func (p *Plan) NoteDoubtfulConsumers() {
 	for _, q := range p.Queues {
-		if q.Saved != nil && q.Saved.Use() != definition.Used {
+		if q.Saved != nil && q.Saved.Use() != api.ConsumerUsed {
 			p.Notef("queue %q: if its consumer is another application's, remove it from the file, because a declared consumer gets an availability period, "+
 				"and a missing one is recreated as a queue", q.Name)
 		}

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/internal/definition"
 )
 
 // Without its target, a saved redrive policy or subscription could not be declared.
@@ -28,17 +28,17 @@ func TestUseOfASavedQueue(t *testing.T) {
 	delayed := map[string]string{"DelaySeconds": "5"}
 	for name, tt := range map[string]struct {
 		saved SavedQueue
-		want  definition.Use
+		want  api.ConsumerUse
 	}{
-		"used":                       {SavedQueue{Definition: &definition.Queue{Use: definition.Used}}, definition.Used},
-		"used, but not yet altered":  {SavedQueue{Definition: &definition.Queue{Use: definition.Used, UnusedConsumer: true}}, definition.Unknown},
-		"looked up and tagged":       {SavedQueue{Definition: &definition.Queue{Use: definition.LookedUp}, Tags: tags}, definition.LookedUp},
-		"in doubt":                   {SavedQueue{Definition: &definition.Queue{Use: definition.Unknown}}, definition.Unknown},
-		"unreported, with a tag":     {SavedQueue{Definition: new(definition.Queue), Tags: tags}, definition.Used},
-		"unreported, with a setting": {SavedQueue{Definition: &definition.Queue{Attributes: delayed}}, definition.Used},
-		"undefined, with a tag":      {SavedQueue{Tags: tags}, definition.Used},
-		"undefined, with a setting":  {SavedQueue{Effective: delayed}, definition.Used},
-		"undefined, with defaults":   {SavedQueue{Effective: map[string]string{"DelaySeconds": "0", "YdbTopicRetentionSeconds": "7200"}}, definition.Unknown},
+		"used":                       {SavedQueue{Definition: &api.Definition{Use: api.ConsumerUsed}}, api.ConsumerUsed},
+		"used, but not yet altered":  {SavedQueue{Definition: &api.Definition{Use: api.ConsumerUsed, UnusedConsumer: true}}, api.ConsumerUnknown},
+		"looked up and tagged":       {SavedQueue{Definition: &api.Definition{Use: api.ConsumerLookedUp}, Tags: tags}, api.ConsumerLookedUp},
+		"in doubt":                   {SavedQueue{Definition: &api.Definition{Use: api.ConsumerUnknown}}, api.ConsumerUnknown},
+		"unreported, with a tag":     {SavedQueue{Definition: new(api.Definition), Tags: tags}, api.ConsumerUsed},
+		"unreported, with a setting": {SavedQueue{Definition: &api.Definition{Attributes: delayed}}, api.ConsumerUsed},
+		"undefined, with a tag":      {SavedQueue{Tags: tags}, api.ConsumerUsed},
+		"undefined, with a setting":  {SavedQueue{Effective: delayed}, api.ConsumerUsed},
+		"undefined, with defaults":   {SavedQueue{Effective: map[string]string{"DelaySeconds": "0", "YdbTopicRetentionSeconds": "7200"}}, api.ConsumerUnknown},
 	} {
 		tt.saved.Name = "feed@shop"
 		if got := tt.saved.Use(); got != tt.want {
@@ -57,7 +57,7 @@ func TestSavedScopeIsTheNarrowerOne(t *testing.T) {
 	} {
 		attributes := map[string]string{"FifoQueue": "true", "DeduplicationScope": tt.reported}
 		p := new(Plan)
-		p.AddSaved(SavedQueue{Name: "q.fifo", Effective: attributes, Definition: &definition.Queue{Attributes: attributes, DeduplicationScope: tt.used}})
+		p.AddSaved(SavedQueue{Name: "q.fifo", Effective: attributes, Definition: &api.Definition{Attributes: attributes, DeduplicationScope: tt.used}})
 		if got := p.Queues[0].Attributes["DeduplicationScope"]; got != tt.want {
 			t.Errorf("%+v: saved %q", tt, got)
 		}

@@ -12,7 +12,6 @@ import (
 	"sqsgate/gateway/request"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/sns/topics"
-	"sqsgate/internal/definition"
 )
 
 // CreateTopic serves CreateTopic and returns the ARN.
@@ -173,7 +172,7 @@ func (h *Handler) ListTopics(ctx context.Context, c *request.Call, r *sns.ListRe
 	if err != nil {
 		return nil, err
 	}
-	c.ListScope = definition.ListScope(c.MayTopic)
+	c.ListScope = api.ListScope(c.MayTopic)
 
 	res := &sns.TopicList{}
 	list, res.NextToken = sns.Page(list, func(t topics.Topic) string { return t.Name })

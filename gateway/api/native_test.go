@@ -1,10 +1,10 @@
-package native
+package api
 
 import "testing"
 
-func TestParsePath(t *testing.T) {
-	jobs := Queue{Database: "/Root", Topic: "a/jobs", Consumer: "c"}
-	for path, want := range map[string]Queue{
+func TestParseNativePath(t *testing.T) {
+	jobs := NativeQueue{Database: "/Root", Topic: "a/jobs", Consumer: "c"}
+	for path, want := range map[string]NativeQueue{
 		"/v1/5//Root/6/a/jobs/1/c":      jobs,
 		"/v1/5//Root/7//a/jobs/1/c":     jobs,
 		"/v1/5//Root/6/a/jobs/1/c.FIFO": jobs,
@@ -16,7 +16,7 @@ func TestParsePath(t *testing.T) {
 		"/v12/5//Root/6/a/jobs/1/c":     {},
 		"/000000000000/jobs":            {},
 	} {
-		if got, ok := ParsePath(path); got != want || ok != (want == jobs) {
+		if got, ok := ParseNativePath(path); got != want || ok != (want == jobs) {
 			t.Errorf("%s: got %+v, %t; want %+v", path, got, ok, want)
 		}
 	}

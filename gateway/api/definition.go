@@ -1,11 +1,14 @@
-package definition
+package api
 
-// Attribute is the read-only queue attribute whose value is a Queue in JSON.
-const Attribute = "YdbDefinition"
+// This file has the form in which a gateway reports how a queue was defined, and in which an import reads that. Programs
+// of different releases exchange it, so fields may only be added.
 
-// WrittenAttribute is the read-only queue attribute that counts the messages ever written to the queue's topic,
+// AttrDefinition is the read-only queue attribute whose value is a Definition in JSON.
+const AttrDefinition = "YdbDefinition"
+
+// AttrWrittenMessages is the read-only queue attribute that counts the messages ever written to the queue's topic,
 // including deleted ones. It omits the partitions that YDB has removed.
-const WrittenAttribute = "YdbWrittenMessages"
+const AttrWrittenMessages = "YdbWrittenMessages"
 
 // ListHeader is the response header of ListQueues and ListTopics that has the value ListAll or ListRestricted.
 const ListHeader = "X-Sqsgate-List"
@@ -17,8 +20,8 @@ const (
 	ListRestricted = "restricted"
 )
 
-// Queue is what the effective attributes of a queue do not show.
-type Queue struct {
+// Definition is what the effective attributes of a queue do not show.
+type Definition struct {
 	// Attributes are those that were set. They include no defaults.
 	Attributes map[string]string `json:"attributes,omitempty"`
 	// ExistingTopic means that the queue's topic is not known to have been created by this deployment.
@@ -29,9 +32,9 @@ type Queue struct {
 	// DeduplicationScope is set only by release 0.18 and earlier, in which a FIFO queue keeps the scope of its creation.
 	DeduplicationScope string `json:"deduplication_scope,omitempty"`
 	// Use is set for a queue with a named consumer, except by release 0.9.
-	Use Use `json:"use,omitempty"`
+	Use ConsumerUse `json:"use,omitempty"`
 	// Others are the consumers that other applications have on the queue's topic. Release 0.9 leaves it nil.
-	Others *Consumers `json:"other_consumers,omitempty"`
+	Others *OtherConsumers `json:"other_consumers,omitempty"`
 	// DefaultConsumer is the server's consumer for names without one, so q@DefaultConsumer is another name of the
 	// queue q. Release 0.18 and earlier leave it empty.
 	DefaultConsumer string `json:"default_consumer,omitempty"`
@@ -39,20 +42,20 @@ type Queue struct {
 	InMemory bool `json:"in_memory,omitempty"`
 }
 
-// Use says whether a consumer is used as a queue.
-type Use string
+// ConsumerUse says whether a consumer is used as a queue.
+type ConsumerUse string
 
 const (
-	// Unknown means that the use could not be established.
-	Unknown Use = "unknown"
-	// LookedUp means that a request has named the consumer, but that it may be another application's.
-	LookedUp Use = "looked_up"
-	// Used means that the consumer belongs to the queue.
-	Used Use = "used"
+	// ConsumerUnknown means that the use could not be established.
+	ConsumerUnknown ConsumerUse = "unknown"
+	// ConsumerLookedUp means that a request has named the consumer, but that it may be another application's.
+	ConsumerLookedUp ConsumerUse = "looked_up"
+	// ConsumerUsed means that the consumer belongs to the queue.
+	ConsumerUsed ConsumerUse = "used"
 )
 
-// Consumers are consumers of one topic.
-type Consumers struct {
+// OtherConsumers are consumers of one topic.
+type OtherConsumers struct {
 	// Names are those of the consumers that the caller could list if they were queues. Hidden counts the others.
 	Names  []string `json:"names,omitempty"`
 	Hidden int      `json:"hidden,omitempty"`
