@@ -10,13 +10,11 @@ import (
 
 type gateway struct {
 	*world
-	id             int
-	old            bool // it runs release 0.5
-	stopped        bool
-	beganWithMarks bool          // it has started below level 6
-	skew           time.Duration // of its clock against the server's
-	view           catalogState
-	queues         []*shardQueue // by shard
+	id      int
+	stopped bool
+	skew    time.Duration // of its clock against the server's
+	view    catalogState
+	queues  []*shardQueue // by shard
 }
 
 // shardQueue is a gateway's memory of one shard. It outlasts the epochs of the partitions.
@@ -40,8 +38,8 @@ const (
 	failing                           // it could not be opened, and sends no longer wait for it
 )
 
-func (w *world) newGateway(id int, old bool) *gateway {
-	g := &gateway{world: w, id: id, old: old, beganWithMarks: !w.catalog.stamps, view: w.catalog}
+func (w *world) newGateway(id int) *gateway {
+	g := &gateway{world: w, id: id, view: w.catalog}
 	if w.has(wildClocks) {
 		g.skew = w.within(largeSkew)
 	} else if w.has(skewedClocks) {
@@ -56,9 +54,6 @@ func (w *world) newGateway(id int, old bool) *gateway {
 }
 
 func (q *shardQueue) String() string {
-	if q.old {
-		return fmt.Sprintf("shard %d, old gateway %d", q.shard.id, q.id)
-	}
 	return fmt.Sprintf("shard %d, gateway %d", q.shard.id, q.id)
 }
 
@@ -86,13 +81,12 @@ func (w *world) failOver(s *shard) {
 	w.run(w.owner(s).open)
 }
 
-func (w *world) restart(s *shard) { w.replace(s.home, w.gateways[s.home].old) }
-
-// replace stops a gateway, and starts another in its place. Its writes in flight can still be stored.
-func (w *world) replace(id int, old bool) {
+// restart stops a shard's owner, and starts another gateway in its place. Its writes in flight can still be stored.
+func (w *world) restart(of *shard) {
+	id := of.home
 	w.logf("gateway %d restarts", id)
 	w.gateways[id].stopped = true
-	w.gateways[id] = w.newGateway(id, old)
+	w.gateways[id] = w.newGateway(id)
 	for _, s := range w.shards {
 		if s.home == id {
 			w.run(w.owner(s).open)
@@ -141,14 +135,9 @@ func (q *shardQueue) serve(p *partition, epoch int, recovered *journalState) ste
 	q.adoptGeneration()
 	q.epochs[p.id] = epoch
 	q.status[p.id] = serving
-	lost := recovered.dropped || recovered.corrupt
 	if recovered.corrupt {
 		q.status[p.id] = broken
 		recovered = &journalState{cursor: p.committed}
-	}
-	q.noteMarks(&recovered.marks)
-	if lost {
-		q.noteLostMarks(p)
 	}
 	if q.mutation != windowNotRebuilt {
 		q.rememberAll(recovered.witnesses)
@@ -157,23 +146,15 @@ func (q *shardQueue) serve(p *partition, epoch int, recovered *journalState) ste
 		}
 	}
 	if !recovered.inherited && q.canInherit(p) {
-		witnesses, marks := inheritance(p.parent)
-		q.noteMarks(&marks)
-		q.rememberAll(witnesses)
+		q.rememberAll(inheritance(p.parent))
 	}
 	return q.fenceNext
 }
 
-// giveUp lets sends go on without the keys and the marks of a partition.
+// giveUp lets sends go on without the keys of a partition.
 func (q *shardQueue) giveUp(p *partition) {
 	q.logf("%v: cannot open partition %d", q, p.id)
 	q.status[p.id] = failing
-}
-
-// lacksMarks reports whether a partition that may have marks could not be opened.
-func (q *shardQueue) lacksMarks() bool {
-	usesMarks := q.beganWithMarks && q.generation == 0 && q.mutation != unknownMarksIgnored
-	return usesMarks && slices.Contains(q.status[:], failing)
 }
 
 // complete reports whether the window has every partition that the gateway knows.
@@ -204,18 +185,17 @@ func (q *shardQueue) canInherit(p *partition) bool {
 }
 
 // inheritance returns what the children of a partition inherit. It comes from journals, and never from logs.
-func inheritance(p *partition) (witnesses []*message, marks offsets) {
+func inheritance(p *partition) (witnesses []*message) {
 	if p == nil {
-		return nil, marks
+		return nil
 	}
 	if !p.journal.inherited || p.journal.corrupt {
-		witnesses, marks = inheritance(p.parent)
+		witnesses = inheritance(p.parent)
 	}
 	if !p.journal.corrupt {
 		witnesses = append(witnesses, p.journal.witnesses...)
-		marks.raise(&p.journal.marks)
 	}
-	return withoutMarked(witnesses, &marks), marks
+	return witnesses
 }
 
 func (w *world) loadSome(s *shard) {
@@ -233,11 +213,9 @@ func (q *shardQueue) load(limit int) {
 		if j.cursor == len(p.log) || !q.appendTo(p) || !q.inherit(p) {
 			continue
 		}
-		q.adoptMarks(p)
 		for _, m := range p.log[j.cursor:min(j.cursor+limit, len(p.log))] {
 			q.keepOrDrop(j, m)
 			j.cursor++
-			j.dropped = false
 		}
 	}
 }
@@ -248,12 +226,9 @@ func (q *shardQueue) inherit(p *partition) bool {
 	if j.inherited || !q.canInherit(p) {
 		return j.inherited
 	}
-	witnesses, marks := inheritance(p.parent)
 	j.inherited = true
-	j.marks.raise(&marks)
-	q.noteMarks(&j.marks)
 	if q.mutation != noInheritance {
-		j.witnesses = withoutMarked(witnesses, &j.marks)
+		j.witnesses = inheritance(p.parent)
 		q.rememberAll(j.witnesses)
 	}
 	return true

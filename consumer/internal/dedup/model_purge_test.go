@@ -2,7 +2,7 @@ package dedup_test
 
 import "time"
 
-// This file has the model's rules for a purge with a generation.
+// This file has the model's rules for a purge.
 
 // shardPurge is one attempt to purge a shard.
 type shardPurge struct {
@@ -41,18 +41,8 @@ func (w *world) beginPurge(*shard) {
 
 func (p *shardPurge) begin() step {
 	q := p.q
-	owned, ok := q.allOwned()
-	if !ok || len(q.shard.partitions) > p.partitions {
+	if _, ok := q.allOwned(); !ok || len(q.shard.partitions) > p.partitions {
 		return nil
-	}
-	if q.old {
-		return p.asOldGateway
-	}
-	if !q.view.stamps {
-		q.catchUp()
-	}
-	if !q.view.stamps {
-		return p.byMarks(owned)
 	}
 	if q.mutation == onlyFirstShardRaised && q.shard.id > 0 {
 		return p.fence

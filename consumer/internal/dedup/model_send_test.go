@@ -12,10 +12,7 @@ const longestWrite = 10*time.Second + time.Minute
 
 // modelWindow has a slot for each generation, because a shard has one ID.
 type modelWindow struct {
-	slots          []*windowSlot
-	marks          offsets // the entries below them do not count
-	used           bool
-	suspendedUntil time.Duration // on the gateway's clock
+	slots []*windowSlot
 }
 
 type windowSlot struct {
@@ -38,12 +35,12 @@ func (w *modelWindow) slot(g generation) *windowSlot {
 }
 
 func (q *shardQueue) hasEntry(s *windowSlot) bool {
-	return s.first != nil && q.clock() < s.expires && q.counts(s.first)
+	return s.first != nil && q.clock() < s.expires
 }
 
 // remember adds a stored send to the window. It compares the server's write time with the gateway's clock.
 func (q *shardQueue) remember(m *message) {
-	if m.send == nil || !q.counts(m) {
+	if m.send == nil {
 		return
 	}
 	if s := q.window.slot(m.generation); !q.hasEntry(s) {
@@ -86,20 +83,19 @@ func (c *clientSend) lookUp() step {
 		return nil
 	}
 	q.adoptGeneration()
-	q.window.used = true
 	c.generation = q.generation
 	c.slot = q.window.slot(c.generation)
 	switch {
 	case c.slot.reservedBy != nil && q.now < c.slot.reservedUntil:
 		return nil
-	case q.hasEntry(c.slot) && !q.old:
+	case q.hasEntry(c.slot):
 		q.logf("%v: send %d finds %v in the window", q, c.number, c.slot.first)
 		return c.confirm(c.slot.first)
 	}
 	c.slot.reservedBy = c
 	c.slot.reservedUntil = q.now + longestWrite
 	// The choice of a public ID is only an optimization, so any choice must be safe.
-	return c.write(!q.old && q.chance(30))
+	return c.write(q.chance(30))
 }
 
 // confirm responds with an earlier message after a journal append and a catch-up, which run in either order.
@@ -113,7 +109,7 @@ func (c *clientSend) confirm(first *message) step {
 		provers = append(provers, first.partition)
 	}
 	prove := func() bool {
-		if q.mutation == duplicateWithoutProof || q.mutation == duplicateWithoutAppend {
+		if q.mutation == duplicateWithoutProof {
 			return true
 		}
 		return !slices.ContainsFunc(provers, func(p *partition) bool { return !q.appendTo(p) })
@@ -126,7 +122,7 @@ func (c *clientSend) confirm(first *message) step {
 		return true
 	}
 	respond := func() step {
-		if !q.complete() || q.lacksMarks() || q.generation != c.generation || !q.counts(first) {
+		if !q.complete() || q.generation != c.generation {
 			return nil
 		}
 		if q.mutation == duplicateProlongsEntry {
@@ -143,7 +139,7 @@ func (c *clientSend) confirm(first *message) step {
 
 // isUndescribed reports whether a send has reached a partition before the gateway has heard of it.
 func (q *shardQueue) isUndescribed(p *partition) bool {
-	return p != nil && p.id >= q.described && q.mutation != undescribedPartitionProved
+	return p != nil && p.id >= q.described
 }
 
 // then returns a step that continues with next if first succeeds.

@@ -21,7 +21,6 @@ type generation = time.Duration
 
 // catalogState is the catalog, or a gateway's copy of it.
 type catalogState struct {
-	stamps      bool // the format level is 6
 	generations [maxShards]generation
 }
 
@@ -49,12 +48,10 @@ type offsets [maxPartitions]int
 type journalState struct {
 	epoch     int // only the gateway that has raised it last can append
 	corrupt   bool
-	dropped   bool // and no message was loaded since
-	cursor    int  // the next offset to load
+	cursor    int // the next offset to load
 	inherited bool
 	witnesses []*message
-	purged    int     // the end of the last purge
-	marks     offsets // of this partition and its ancestors, from purges without a generation
+	purged    int // the end of the last purge
 }
 
 // otherSend is what the copies of one send to another queue share. The zero value belongs to any other message.
@@ -81,16 +78,6 @@ func (m *message) String() string {
 		return "an unstored message"
 	}
 	return fmt.Sprintf("message %d/%d", m.partition.id, m.offset)
-}
-
-func (m *message) below(ends *offsets) bool {
-	return m.partition != nil && m.offset < ends[m.partition.id]
-}
-
-func (o *offsets) raise(to *offsets) {
-	for i := range o {
-		o[i] = max(o[i], to[i])
-	}
 }
 
 func newShard(id int) *shard {
@@ -208,7 +195,7 @@ func (w *world) corruptJournal(s *shard) {
 // purged one still counts as purged, because its ID must stay cleared.
 func (w *world) dropJournal(p *partition) {
 	w.logf("the journal of partition %d is dropped", p.id)
-	p.journal = journalState{epoch: p.journal.epoch + 1, dropped: true, cursor: p.committed}
+	p.journal = journalState{epoch: p.journal.epoch + 1, cursor: p.committed}
 	for _, m := range p.log[p.committed:] {
 		m.dropped = 0
 	}

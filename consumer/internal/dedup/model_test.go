@@ -14,7 +14,6 @@ import (
 //	model_owner_test.go    opening and loading
 //	model_send_test.go     the window and sends
 //	model_purge_test.go    purges
-//	model_upgrade_test.go  purges below format level 6
 //	model_check_test.go    the invariant and the lesser harms
 //
 // It omits batches and the order of messages, hash collisions, the memory budget, retention, moves, merges of
@@ -27,13 +26,10 @@ var schedules = flag.Uint64("model.schedules", 2000, "schedules for each case of
 const maxSearch = 200_000
 
 const (
-	noFaults  = purges | splits | twoShards | twoGroups | otherWriters | timeouts | skewedClocks
-	takeovers = failovers | restarts | unknownOutcomes | stalls
-	allFaults = noFaults | takeovers | failedPurges | droppedJournals | wildClocks
-	// A purge by marks compares a write time with the gateway's clock, so it needs clocks that nearly agree.
-	rollingUpgrade = allFaults&^wildClocks | upgrade | oldGateways | staleLevels
-	busyFixedLevel = upgrade | purges | fixedLevel
-	mixedTopic     = otherQueues | copiedMetadata | slowReads
+	noFaults   = purges | splits | twoShards | twoGroups | otherWriters | timeouts | skewedClocks
+	takeovers  = failovers | restarts | unknownOutcomes | stalls
+	allFaults  = noFaults | takeovers | failedPurges | droppedJournals | wildClocks
+	mixedTopic = otherQueues | copiedMetadata | slowReads
 )
 
 func TestModel(t *testing.T) {
@@ -47,12 +43,7 @@ func TestModel(t *testing.T) {
 		{"purges during splits and failovers lose nothing", purges | failedPurges | splits | failovers, []harm{loss}},
 		{"all faults together lose nothing", allFaults, []harm{loss}},
 		{"a mixed topic loses nothing", allFaults | mixedTopic, []harm{loss}},
-		{"a mixed topic loses nothing during a rolling upgrade", rollingUpgrade | mixedTopic, []harm{loss}},
 		{"slow reads cause no duplicate", allFaults&^(purges|droppedJournals|twoGroups) | slowReads, []harm{loss, duplicate}},
-		{"a rolling upgrade loses nothing", rollingUpgrade, []harm{loss}},
-		{"without faults, a fixed level delivers each ID once", noFaults | busyFixedLevel, []harm{loss, duplicate}},
-		{"a fixed level loses nothing without failovers", (noFaults | takeovers | busyFixedLevel) &^ failovers, []harm{loss}},
-		{"a fixed level loses nothing without splits", (noFaults | takeovers | busyFixedLevel) &^ splits, []harm{loss}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			for seed := range *schedules {
@@ -75,7 +66,6 @@ const (
 	oldGenerationsDropped
 	duplicateWithoutProof
 	duplicateWithoutCatchUp
-	duplicateWithoutAppend
 	duplicateProlongsEntry
 	openWithoutCatchUp
 	endsAfterRaise
@@ -87,18 +77,11 @@ const (
 	otherMessagesShareKeys
 	otherMessagesIgnorePurges
 	oldOtherMessagesAreWitnesses
-	describedEndsChecked
-	markOnlyBelowTheEnd
-	windowNotSuspended
-	lostMarksIgnored
-	undescribedPartitionProved
-	windowIgnoresMarks
 	noInheritance
 	windowNotRebuilt
 	timeoutEndsReservation
 	otherSendsJudgedAgain
 	copiedIDWins
-	unknownMarksIgnored
 )
 
 // search is a harm that some schedule must have.
@@ -128,17 +111,9 @@ func TestModelMutations(t *testing.T) {
 		{"the server's duplicate of a Topic API writer is trusted", serverDuplicateTrusted, otherWriters, loss, 0},
 		{"sends and other messages share keys", otherMessagesShareKeys, otherWriters, loss, 0},
 		{"a purged message of a Topic API writer is a witness", otherMessagesIgnorePurges, otherWriters | purges, loss, 0},
-		{"a duplicate needs no append at level 5", duplicateWithoutAppend, busyFixedLevel | failovers, loss, 0},
 		{"a message of a Topic API writer that comes back after its purge is a witness", oldOtherMessagesAreWitnesses, otherWriters | purges | droppedJournals, loss, 0},
-		{"a purge by marks checks only the described ends", describedEndsChecked, rollingUpgrade, loss, 15699},
-		{"a mark ends with the purged messages", markOnlyBelowTheEnd, busyFixedLevel | unknownOutcomes, loss, 2582},
-		{"another gateway's mark does not suspend the window", windowNotSuspended, busyFixedLevel | unknownOutcomes | failovers, loss, 6520},
-		{"a dropped journal forgets its mark", lostMarksIgnored, busyFixedLevel | failovers | droppedJournals, loss, 7489},
-		{"any partition proves for an undescribed one", undescribedPartitionProved, busyFixedLevel | failovers | splits, loss, 0},
-		{"the window ignores marks", windowIgnoresMarks, busyFixedLevel, loss, 0},
 		{"a send to another queue is judged again", otherSendsJudgedAgain, otherQueues, loss, 0},
 		{"a copied ID wins over the writer's own", copiedIDWins, copiedMetadata, loss, 0},
-		{"the marks of an unserved partition are ignored", unknownMarksIgnored, busyFixedLevel | failovers | splits | slowReads, loss, 28519},
 		{"a child inherits nothing", noInheritance, splits | unknownOutcomes, duplicate, 0},
 		{"a new owner begins with an empty window", windowNotRebuilt, restarts, secondMessageID, 0},
 		{"a timeout ends the reservation", timeoutEndsReservation, timeouts, secondMessageID, 0},
@@ -156,17 +131,6 @@ func TestModelPrice(t *testing.T) {
 		{"a dropped journal forgets IDs", asBuilt, droppedJournals | restarts, duplicate, 0},
 		{"one ID in two groups is delivered twice", asBuilt, twoGroups | splits | failovers, duplicate, 0},
 		{"a slow clock prolongs rebuilt entries", asBuilt, wildClocks | restarts, lossByServerClock, 0},
-	} {
-		t.Run(s.name, s.run)
-	}
-}
-
-// TestModelPurgesByMarks shows why a gateway that can reach format level 6 purges no recent message below it.
-func TestModelPurgesByMarks(t *testing.T) {
-	for _, s := range []search{
-		{"a partition splits during a purge and a failover", asBuilt, busyFixedLevel | failovers | splits, loss, 36603},
-		{"a dropped journal forgets its mark", asBuilt, busyFixedLevel | failovers | droppedJournals, loss, 0},
-		{"a gateway of release 0.5 purges", asBuilt, upgrade | purges | oldGateways | oldPurges | failovers | splits, loss, 11485},
 	} {
 		t.Run(s.name, s.run)
 	}

@@ -27,11 +27,6 @@ const (
 	restarts               // a gateway loses its memory
 	failedPurges           // a purge stops after any step, and may be repeated with the same ends
 	droppedJournals        // a journal becomes corrupt, and is dropped later
-	upgrade                // the schedule begins at level 5
-	oldGateways            // with some gateways of release 0.5
-	oldPurges              // which purge too
-	fixedLevel             // the level never rises, so a new gateway purges recent messages by marks
-	staleLevels            // a gateway learns late that the level has risen
 	otherQueues            // of the topic accept the ID too, by their own scopes and purges
 	copiedMetadata         // a Topic API writer copies the metadata of a send, and sets an ID of its own
 	slowReads              // sends stop waiting for the keys of a partition
@@ -68,15 +63,14 @@ type world struct {
 // newWorld returns the world of a seed. Each seed leaves some faults out, so that the others meet more often.
 func newWorld(seed uint64, allowed faults, m mutation) *world {
 	w := &world{rand: rand.New(rand.NewPCG(seed, 0)), mutation: m, now: time.Hour}
-	w.faults = allowed & (faults(w.rand.Uint32()|w.rand.Uint32()) | upgrade)
+	w.faults = allowed & faults(w.rand.Uint32()|w.rand.Uint32())
 	w.pauses = 5 + w.rand.IntN(25)
-	w.catalog.stamps = !w.has(upgrade)
 	w.shards = []*shard{newShard(0)}
 	if w.has(twoShards) && w.chance(50) {
 		w.shards = append(w.shards, newShard(1))
 	}
 	for i := range gatewayCount {
-		w.gateways = append(w.gateways, w.newGateway(i, w.has(oldGateways) && w.chance(40)))
+		w.gateways = append(w.gateways, w.newGateway(i))
 	}
 	return w
 }
@@ -102,7 +96,6 @@ var actions = []action{
 	{3, failovers, (*world).failOver},
 	{1, restarts, (*world).restart},
 	{1, droppedJournals, (*world).corruptJournal},
-	{2, upgrade, (*world).advanceUpgrade},
 	{2, otherQueues, (*world).sendToOtherQueue},
 	{2, copiedMetadata, (*world).writeCopy},
 }
@@ -210,7 +203,7 @@ func (w *world) drain(s *shard) {
 			w.dropJournal(p)
 		}
 	}
-	last := w.newGateway(gatewayCount, false).queues[s.id]
+	last := w.newGateway(gatewayCount).queues[s.id]
 	w.finish(last.open)
 	last.load(len(w.history.messages))
 }
