@@ -29,8 +29,8 @@ func TestMembersAgree(t *testing.T) {
 			}
 		}
 		for _, g := range all {
-			if g.mandates() == 0 || g.Next() != all[0].Next() {
-				t.Errorf("%s has %d queues and view %d, a has view %d", g.opts.Name, g.mandates(), g.Next(), all[0].Next())
+			if g.mandates() == 0 || g.Version() != all[0].Version() {
+				t.Errorf("%s has %d queues and view %d, a has view %d", g.opts.Name, g.mandates(), g.Version(), all[0].Version())
 			}
 		}
 	})
@@ -73,13 +73,13 @@ func TestJoinWaitsForAfter(t *testing.T) {
 func TestLeave(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		a, b := s.start("a"), s.start("b")
-		view := a.Next()
+		view := a.Version()
 		testcheck.Must(t, b.Leave(t.Context()))
 		testcheck.Sleep(50 * time.Millisecond)
 		wantServing(t, a)
 		wantExcluded(t, b, "has left")
-		if others := a.Others(); len(others) != 1 || others[0].Name != "b" || !b.sees("a") || a.Next() <= view {
-			t.Errorf("a has the others %+v and view %d after %d; b sees %v", others, a.Next(), view, b.names())
+		if others := a.Others(); len(others) != 1 || others[0].Name != "b" || !b.sees("a") || a.Version() <= view {
+			t.Errorf("a has the others %+v and view %d after %d; b sees %v", others, a.Version(), view, b.names())
 		}
 		b.Close()
 		testcheck.Sleep(50 * time.Millisecond)

@@ -24,9 +24,9 @@ type Limits struct {
 	ConnectionsPerAddress int   `name:"connections-per-address" placeholder:"N" help:"Maximum number of connections from one address (IPv6: one /64). Default: half of --limits-connections."`
 	HeaderBytes           Bytes `name:"header-bytes" default:"64KiB" help:"Maximum size of the request line and headers (8KiB to 1MiB)."`
 
-	Requests     int   `name:"requests" default:"20000" help:"Maximum number of requests in flight, including long polls."`
-	RequestBytes Bytes `name:"request-bytes" default:"256MiB" help:"Maximum memory for the bodies of requests in flight (at least 64MiB)."`
-	AnswerBytes  Bytes `name:"response-bytes" default:"256MiB" help:"Maximum memory for responses over 64KiB that are being written (at least 128MiB); half as much again is used to read their messages. Above 75%, receives fail with ServiceUnavailable, and the gateway is not ready."`
+	Requests      int   `name:"requests" default:"20000" help:"Maximum number of requests in flight, including long polls."`
+	RequestBytes  Bytes `name:"request-bytes" default:"256MiB" help:"Maximum memory for the bodies of requests in flight (at least 64MiB)."`
+	ResponseBytes Bytes `name:"response-bytes" default:"256MiB" help:"Maximum memory for responses over 64KiB that are being written (at least 128MiB); half as much again is used to read their messages. Above 75%, receives fail with ServiceUnavailable, and the gateway is not ready."`
 }
 
 // TopicLimits bound the resources that clients of the embedded server's Topic API can use. They do
@@ -93,8 +93,8 @@ func (l Limits) validate() error {
 	if l.RequestBytes < 64<<20 {
 		return invalid("limits-request-bytes", l.RequestBytes.String(), "want at least 64MiB")
 	}
-	if l.AnswerBytes < 128<<20 {
-		return invalid("limits-response-bytes", l.AnswerBytes.String(), "want at least 128MiB")
+	if l.ResponseBytes < 128<<20 {
+		return invalid("limits-response-bytes", l.ResponseBytes.String(), "want at least 128MiB")
 	}
 	if n := l.HeaderBytes; n < 8<<10 || n > 1<<20 {
 		return invalid("limits-header-bytes", n.String(), "want 8KiB to 1MiB")

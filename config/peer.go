@@ -30,8 +30,8 @@ const (
 	minSessionTimeout, maxSessionTimeout = 100 * time.Millisecond, 10 * time.Minute
 )
 
-// Several reports whether the gateway runs in multi-gateway mode.
-func (g Gateway) Several() bool { return g.Peer.Listen != "" }
+// ClusterMode reports whether the gateway runs in multi-gateway mode.
+func (g Gateway) ClusterMode() bool { return g.Peer.Listen != "" }
 
 // Secrets returns the secrets of a resolved configuration, the current one first.
 func (p Peer) Secrets() [][]byte {

@@ -93,11 +93,11 @@ func TestDefaults(t *testing.T) {
 			Region: "us-east-1", Account: "000000000000",
 			StateRoot: "sqsgate", Consumer: "ydb-sqs-consumer", KeepExistingTopics: true,
 			TopicRetention: time.Hour, RequestTimeout: 10 * time.Second, RefreshInterval: 10 * time.Second, StopDelay: new(time.Second), QueueIdle: 10 * time.Minute,
-			Receive: Receive{MaxAnswerBytes: 16 << 20, Oversize: "dead_letter", MetadataAttributes: true},
+			Receive: Receive{MaxResponseBytes: 16 << 20, Oversize: "dead_letter", MetadataAttributes: true},
 			FIFO:    FIFO{MessagesPerSecondPerPartition: 1000, ThrottleWait: 200 * time.Millisecond},
 			Limits: Limits{
 				Queues: 20_000, PartitionsPerQueue: 100, Partitions: 40_000, NameDepth: 8,
-				DelayedMessages: 5_000_000, DeliveryBytes: 256 << 20, Requests: 20_000, RequestBytes: 256 << 20, AnswerBytes: 256 << 20, HeaderBytes: 64 << 10,
+				DelayedMessages: 5_000_000, DeliveryBytes: 256 << 20, Requests: 20_000, RequestBytes: 256 << 20, ResponseBytes: 256 << 20, HeaderBytes: 64 << 10,
 			},
 			Metrics: Metrics{MaxQueues: 1000},
 			OTLP:    OTLP{SampleRatio: 1},

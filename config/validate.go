@@ -109,7 +109,7 @@ func (c Config) Resolved() (_ Config, err error) {
 	if err := c.SNSTopics.validate(); err != nil {
 		return c, err
 	}
-	if c.StopDelay == nil && c.Several() {
+	if c.StopDelay == nil && c.ClusterMode() {
 		c.StopDelay = new(defaultPeerStopDelay)
 	} else if c.StopDelay == nil {
 		c.StopDelay = new(defaultStopDelay)
@@ -268,7 +268,7 @@ func (g Gateway) validateRanges() error {
 		return invalid("fifo-messages-per-second-per-partition", strconv.Itoa(n), "want at least 1")
 	}
 	// The minimum fits any message of SendMessage, even if every character is escaped.
-	if n := g.Receive.MaxAnswerBytes; n < 8<<20 || n > 64<<20 {
+	if n := g.Receive.MaxResponseBytes; n < 8<<20 || n > 64<<20 {
 		return invalid("receive-max-response-bytes", n.String(), "want 8MiB to 64MiB")
 	}
 	if o := g.Receive.Oversize; o != OversizeDeadLetter && o != OversizeSkip {

@@ -83,7 +83,7 @@ func TestRefusedRequestIsNoEmptyInheritance(t *testing.T) {
 	parent := &owner{mailbox: newMailbox()}
 	go func() {
 		<-parent.mailbox.wake
-		refuseAll(parent.mailbox.close(), ErrUnavailable)
+		rejectAll(parent.mailbox.close(), ErrUnavailable)
 	}()
 
 	if got, err := parent.inheritance(t.Context()); !errors.Is(err, errAncestorAbsent) {

@@ -114,7 +114,7 @@ func TestCorruptJournal(t *testing.T) {
 				testcheck.Elapse(time.Minute)
 				s.wantNone(q, 0)
 				err := s.c.Ready()
-				if err == nil || !strings.Contains(err.Error(), test.reason) || !errors.Is(err, journal.ErrDamaged) {
+				if err == nil || !strings.Contains(err.Error(), test.reason) || !errors.Is(err, journal.ErrCorrupt) {
 					t.Errorf("ready says %v, want %q", err, test.reason)
 				}
 				if n := unserved(t, registry); n != 1 {

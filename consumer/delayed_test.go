@@ -59,7 +59,7 @@ func TestTooManyDelayed(t *testing.T) {
 		s.delayedBacklog(125_000)
 		q := s.standard()
 		s.wantNone(q, 0)
-		var crowded *consumer.CrowdedError
+		var crowded *consumer.SetAsideLimitError
 		if err := s.c.Ready(); !errors.As(err, &crowded) || crowded.Limit != 1000 {
 			t.Errorf("ready: %v", err)
 		}

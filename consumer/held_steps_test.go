@@ -250,7 +250,7 @@ func TestHandOffWaitsForTheSlowestPartition(t *testing.T) {
 			synctest.Wait()
 
 			wantToWait(t, "Move", func() {}, func() error {
-				a.Move(topic, shared)
+				a.HandOff(topic, shared)
 				return nil
 			})
 			if err := <-deleted; err != nil {

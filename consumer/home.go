@@ -16,19 +16,19 @@ const (
 	handOffTimeout = time.Second
 )
 
-// Move closes the shards of a queue that are open here although other gateways now own them, and waits
+// HandOff closes the shards of a queue that are open here although other gateways now own them, and waits
 // until they are closed.
-func (c *Consumer) Move(topic, consumer string) {
+func (c *Consumer) HandOff(topic, consumer string) {
 	for key := range allShards(topic, consumer) {
 		c.handOff(key)
 	}
 }
 
-// MoveAll closes all open queues that other gateways now own, and waits until they are closed. It stops waiting soon after ctx ends.
+// HandOffAll closes all open queues that other gateways now own, and waits until they are closed. It stops waiting soon after ctx ends.
 //
-// A gateway that shuts down must call MoveAll while the new owners can still wait for that gateway in Home.HandOff.
+// A gateway that shuts down must call HandOffAll while the new owners can still wait for that gateway in Home.HandOff.
 // Otherwise the new owners would fence the journals before the gateway has written its last records.
-func (c *Consumer) MoveAll(ctx context.Context) {
+func (c *Consumer) HandOffAll(ctx context.Context) {
 	c.handOffMoved(ctx)
 	c.mu.RLock()
 	stopping := slices.Collect(maps.Values(c.dropping))

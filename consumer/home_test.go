@@ -195,7 +195,7 @@ func TestMoveAllWaitsForTheLastSnapshot(t *testing.T) {
 			time.AfterFunc(slow, s.control.HoldAcks(journalPath()))
 			w.move("b")
 			testcheck.Elapse(head)
-			a.MoveAll(t.Context())
+			a.HandOffAll(t.Context())
 			if took := time.Since(began); took != slow {
 				t.Errorf("MoveAll has returned after %v, want %v", took, slow)
 			}

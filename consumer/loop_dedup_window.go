@@ -29,7 +29,7 @@ func (pl *partitionLoop) loadWindow() {
 		client:    pl.client,
 		window:    pl.window,
 		partition: pl.owner.partition,
-		from:      pl.machine.Judged(),
+		from:      pl.machine.CheckedUpTo(),
 		journaled: pl.machine.Backlog(),
 	}
 

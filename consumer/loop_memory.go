@@ -41,7 +41,7 @@ func (c *Consumer) HoldDecoded(response []Received, body []byte) bool {
 }
 
 // MaxResponseBytes returns the limit on the encoded size of the messages in one response.
-func (c *Consumer) MaxResponseBytes() int64 { return c.opts.MaxAnswerBytes }
+func (c *Consumer) MaxResponseBytes() int64 { return c.opts.MaxResponseBytes }
 
 // reserveReceived reserves n more bytes for a receive that holds some already, and reports whether there was room.
 func reserveReceived(memory *budget, held, n int64) bool {

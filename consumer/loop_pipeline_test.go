@@ -146,7 +146,7 @@ func TestThrottledAppendsDoNotOverlap(t *testing.T) {
 				return topicd.Fault{}
 			}
 			response.GetWriteResponse().GetWriteStatistics().PartitionQuotaWaitTime = durationpb.New(roundTrip)
-			return topicd.Fault{Answer: response}
+			return topicd.Fault{Response: response}
 		})
 		_, err := receiveOne(t.Context(), q)
 		testcheck.Must(s.t, err)

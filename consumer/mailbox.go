@@ -13,11 +13,11 @@ type envelope struct {
 	attempt int64
 }
 
-// refuseAll discards events, and returns err to the senders that wait for a response.
-func refuseAll(events []envelope, err error) {
+// rejectAll discards events, and returns err to the senders that wait for a response.
+func rejectAll(events []envelope, err error) {
 	for _, e := range events {
 		if r, ok := e.event.(request); ok {
-			r.refuse(err)
+			r.reject(err)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func readUnjournaledKeys(ctx context.Context, r *rules, c *topicClient, partitio
 		return nil
 	}
 	log := c.random(partition)
-	checked := machine.Judged()
+	checked := machine.CheckedUpTo()
 	last, err := log.At(ctx, max(0, checked-1))
 	if err != nil {
 		return err

@@ -43,9 +43,9 @@ type PartitionOverview struct {
 	Owner                 string // address of the gateway that serves the partition, "" = none
 	// Served means that this process serves the partition. Counts is nil if Served is false, or if the owner did not respond
 	// in time.
-	Served  bool
-	Counts  *Counts
-	Trouble error
+	Served    bool
+	Counts    *Counts
+	LastError error
 }
 
 // Finished reports whether the partition is closed for writes and all its messages are committed.

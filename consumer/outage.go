@@ -31,20 +31,20 @@ func (q *Queue) readable(ctx context.Context) error {
 	return nil
 }
 
-// asideLimitError returns a *CrowdedError if a partition has stopped loading because of Options.MaxDelayed.
+// asideLimitError returns a *SetAsideLimitError if a partition has stopped loading because of Options.MaxDelayed.
 func (q *Queue) asideLimitError() error {
 	if !q.assignment.anyOwner(func(o *owner) bool { return o.status().atAsideLimit }) {
 		return nil
 	}
-	return &CrowdedError{q.aside.limit.Load()}
+	return &SetAsideLimitError{q.aside.limit.Load()}
 }
 
-// CrowdedError means that the process has reached its limit on delayed and blocked messages (Options.MaxDelayed), so later
+// SetAsideLimitError means that the process has reached its limit on delayed and blocked messages (Options.MaxDelayed), so later
 // visible messages may not be delivered.
-type CrowdedError struct {
+type SetAsideLimitError struct {
 	Limit int64
 }
 
-func (e *CrowdedError) Error() string {
+func (e *SetAsideLimitError) Error() string {
 	return fmt.Sprintf("delayed message limit (%d) reached; later visible messages may be blocked", e.Limit)
 }

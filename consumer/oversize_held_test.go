@@ -67,7 +67,7 @@ func TestOversizedMessageIsHeldUntilTheLimitIsRaised(t *testing.T) {
 				s.wantCounts(q, waiting, 1, 0)
 				s.wantOversized(outcomes{})
 
-				s.options.MaxAnswerBytes = 128 * kib
+				s.options.MaxResponseBytes = 128 * kib
 				s.restart()
 				if got := s.drainLetters(s.c.Queue(spec(c.fifo))); got != c.after {
 					t.Errorf("received %q under the higher limit, want %q", got, c.after)
@@ -82,7 +82,7 @@ func TestManyOversizedMessagesBlockNoOther(t *testing.T) {
 	const count = 300
 	for _, fifo := range []bool{false, true} {
 		small := func(o *consumer.Options) {
-			o.MaxAnswerBytes = 8 * kib
+			o.MaxResponseBytes = 8 * kib
 			o.BodyCacheBytes = 64 * kib
 		}
 		bubble(t, 1, func(t *testing.T, s *stack) {

@@ -56,7 +56,7 @@ func letters(messages []consumer.Received) string {
 // limited gives a stack a small response size limit.
 func limited(skip bool) func(*consumer.Options) {
 	return func(o *consumer.Options) {
-		o.MaxAnswerBytes, o.SkipOversized, o.Registerer = 64*kib, skip, prometheus.NewRegistry()
+		o.MaxResponseBytes, o.SkipOversized, o.Registerer = 64*kib, skip, prometheus.NewRegistry()
 	}
 }
 

@@ -39,7 +39,7 @@ func TestOverviewOfSplitQueue(t *testing.T) {
 			got := s.c.Overview(t.Context(), spec(fifo))
 			counts, err := q.Counts(t.Context())
 			testcheck.Must(s.t, err)
-			if !got.Open || !got.AllServed || !got.Complete || len(got.Troubles) > 0 || got.Counts != counts {
+			if !got.Open || !got.AllServed || !got.Complete || len(got.Errors) > 0 || got.Counts != counts {
 				t.Errorf("fifo %v: %+v; counts %+v", fifo, got, counts)
 			}
 			if len(got.Partitions) != 3 {
@@ -47,7 +47,7 @@ func TestOverviewOfSplitQueue(t *testing.T) {
 			}
 			var sum consumer.Counts
 			for i, p := range got.Partitions {
-				if p.ID != int64(i) || !p.Served || p.Owner != "first" || p.Counts == nil || p.Trouble != nil || p.BytesLastMinute == 0 && p.End > 0 {
+				if p.ID != int64(i) || !p.Served || p.Owner != "first" || p.Counts == nil || p.LastError != nil || p.BytesLastMinute == 0 && p.End > 0 {
 					t.Fatalf("fifo %v: partition %+v", fifo, p)
 				}
 				sum.Visible += p.Counts.Visible
@@ -113,13 +113,13 @@ func TestOverviewReportsFailures(t *testing.T) {
 		if took := time.Since(began); took > 3*time.Second {
 			t.Errorf("it took %v", took)
 		}
-		if len(got.Troubles) != 1 || !strings.Contains(got.Troubles[0].Error(), topic) || got.Complete ||
+		if len(got.Errors) != 1 || !strings.Contains(got.Errors[0].Error(), topic) || got.Complete ||
 			len(got.Partitions) != 1 || got.Partitions[0].Counts == nil || got.Counts.InFlight != 2 {
 			t.Errorf("%+v", got)
 		}
 		restore()
 		testcheck.Elapse(time.Minute)
-		if got = s.c.Overview(t.Context(), spec(false)); len(got.Troubles) != 0 || !got.Complete {
+		if got = s.c.Overview(t.Context(), spec(false)); len(got.Errors) != 0 || !got.Complete {
 			t.Errorf("afterwards: %+v", got)
 		}
 		// The overview of a closed incarnation of a queue uses no data from the open one.

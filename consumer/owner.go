@@ -110,11 +110,11 @@ func (o *owner) run(ctx context.Context) {
 		o.draft.failure = err
 		o.publish()
 		o.env.supervisor.ownerChanged()
-		if errors.Is(err, journal.ErrDamaged) {
+		if errors.Is(err, journal.ErrCorrupt) {
 			o.env.window.Loaded(o.partition) // A corrupt journal has no deduplication keys for sends to wait for.
 		}
 		o.env.metrics.loopsFailed.Inc()
-		refuseAll(o.mailbox.take(nil), ErrUnavailable)
+		rejectAll(o.mailbox.take(nil), ErrUnavailable)
 
 		// Wait before logging. If the failure was caused by the queue's deletion, this goroutine is stopped during the wait and
 		// logs no error.
@@ -128,7 +128,7 @@ func (o *owner) run(ctx context.Context) {
 		if time.Since(began) > time.Minute {
 			attempt = 0
 		}
-		if errors.Is(err, journal.ErrDamaged) && !retry.Wait(ctx, corruptRetry, nil) {
+		if errors.Is(err, journal.ErrCorrupt) && !retry.Wait(ctx, corruptRetry, nil) {
 			break
 		}
 		if !o.env.supervisor.mayRetry(ctx) {
@@ -137,7 +137,7 @@ func (o *owner) run(ctx context.Context) {
 	}
 
 	o.env.supervisor.ownerChanged()
-	refuseAll(o.mailbox.close(), o.env.supervisor.rejection())
+	rejectAll(o.mailbox.close(), o.env.supervisor.rejection())
 }
 
 // handOff stops the owner gracefully and waits for it. The owner completes pending calls, writes a

@@ -50,7 +50,7 @@ func (q *Queue) ask(ctx context.Context, owners []*owner, r ReceiveRequest, call
 func (q *Queue) askInOrder(ctx context.Context, owners []*owner, steps []rotation.Step, r ReceiveRequest, calls []*call) ([]*call, error) {
 	began := time.Now()
 	count := 0
-	room := q.opts.MaxAnswerBytes
+	room := q.opts.MaxResponseBytes
 
 	for i, step := range steps {
 		o := owners[step.Index]

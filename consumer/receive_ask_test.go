@@ -26,13 +26,13 @@ func askedPartitions(t *testing.T, r ReceiveRequest, ready ...int64) (asked []in
 				select {
 				case <-o.mailbox.wake:
 					asked = append(asked, id)
-					refuseAll(o.mailbox.take(nil), nil)
+					rejectAll(o.mailbox.take(nil), nil)
 				case <-t.Context().Done():
 				}
 			}()
 		}
 
-		q := &Queue{opts: &Options{MaxAnswerBytes: 1 << 20}, spec: new(Spec), planners: new(planners)}
+		q := &Queue{opts: &Options{MaxResponseBytes: 1 << 20}, spec: new(Spec), planners: new(planners)}
 		q.turns.ContinueAfter(99)
 		_, err := q.ask(t.Context(), owners, r, nil)
 		testcheck.Must(t, err)
@@ -62,7 +62,7 @@ func TestSlowReceiveAsksNoPartitionAgain(t *testing.T) {
 	for delay, want := range map[time.Duration]int{400 * time.Millisecond: 3, 500 * time.Millisecond: 2} {
 		synctest.Test(t, func(t *testing.T) {
 			q, owners := queueOfMailboxes()
-			q.opts = &Options{MaxAnswerBytes: 1 << 20}
+			q.opts = &Options{MaxResponseBytes: 1 << 20}
 			for _, o := range owners {
 				o.draft.hasReady = true
 				o.publish()

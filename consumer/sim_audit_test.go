@@ -247,7 +247,7 @@ func (a *audit) check() {
 		func(ctx context.Context) (consumer.Counts, error) {
 			o := c.Overview(ctx, a.gateway().spec(a.q))
 			if !o.Complete {
-				return o.Counts, errors.Join(append(o.Troubles, errors.New("the overview is incomplete"))...)
+				return o.Counts, errors.Join(append(o.Errors, errors.New("the overview is incomplete"))...)
 			}
 			return o.Counts, nil
 		},

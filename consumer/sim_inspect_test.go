@@ -94,7 +94,7 @@ func (i *inspector) compare(ctx context.Context, s *seen) {
 		return // fenced, or messages have expired that the raised period would keep
 	}
 	held, rebuilt, err := s.Rebuilt(ctx, s.frozen)
-	if last, _ := i.w.h.lastSent(s.journal); last != s.sent || errors.Is(err, consumer.ErrNotRebuilt) && !errors.Is(err, journal.ErrDamaged) {
+	if last, _ := i.w.h.lastSent(s.journal); last != s.sent || errors.Is(err, consumer.ErrNotRebuilt) && !errors.Is(err, journal.ErrCorrupt) {
 		return // the state has changed in the meantime
 	}
 	if raised := i.w.h.serverClock.RightTime(int64(s.queue.generations.current(0))); !i.w.h.openedAfter(s.journal, raised) {
@@ -163,7 +163,7 @@ func (i *inspector) trimmed(ctx context.Context) {
 			of := seen{queue: q, gateway: "the server", journal: q.journalName(p.ID)}
 			_, durable := i.w.h.lastSent(of.journal)
 			_, found, err := journal.Inspect(ctx, i.w.conn.Load().Topics(), journal.Path(stateRoot, q.name, shared, q.spec.Incarnation), 0, key)
-			if errors.Is(err, journal.ErrDamaged) || err == nil && durable && !found {
+			if errors.Is(err, journal.ErrCorrupt) || err == nil && durable && !found {
 				i.violation(&of, "I10 journal", "found %v, %v", found, err)
 			}
 		}

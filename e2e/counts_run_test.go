@@ -216,7 +216,7 @@ func sendTen(conn *sqs.Conn, q sqs.Queue) error {
 }
 
 // wholeBatch turns the first rejected entry of a batch into an error.
-func wholeBatch(rejected []sqs.Refusal, err error) error {
+func wholeBatch(rejected []sqs.Rejection, err error) error {
 	if len(rejected) > 0 {
 		return errors.Join(err, &sqs.Failure{Code: rejected[0].Code, Message: "an entry of a batch failed"})
 	}

@@ -120,10 +120,10 @@ func (f *fleet) agree(n int) {
 	testcheck.Eventually(f.t, 20*time.Second, "the gateways agree", func() bool {
 		for _, name := range f.names() {
 			var list struct {
-				Gateways []struct{ Name string }
-				Trouble  string
+				Gateways  []struct{ Name string }
+				LastError string
 			}
-			if f.proc(name) != nil && (f.api(name, "/api/gateways", &list) != nil || len(list.Gateways) != n || list.Trouble != "") {
+			if f.proc(name) != nil && (f.api(name, "/api/gateways", &list) != nil || len(list.Gateways) != n || list.LastError != "") {
 				return false
 			}
 		}

@@ -37,7 +37,7 @@ func (s *Server) mustConfine(ctx context.Context, c *request.Call, source *broke
 
 	origins, complete := s.originsOf(ctx, source)
 	for name := range origins {
-		q, _ := s.catalog.Look(name)
+		q, _ := s.catalog.Cached(name)
 		q.Name = cmp.Or(q.Name, s.guard.Canonical(name))
 		if s.guard.DeniesSendTo(c.Auth(), &q) {
 			return true

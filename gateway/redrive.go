@@ -60,7 +60,7 @@ func (s *Server) checkRedrive(ctx context.Context, c *request.Call, source strin
 	case !api.RedriveAdmitsAny(target.Attributes[api.AttrRedriveAllowPolicy], func(arn string) bool {
 		return s.broker.NameOfARN(arn) == s.guard.Canonical(source) && s.guard.Policies.ForeignARN(c.Auth(), arn) == ""
 	}):
-		return api.RedriveRefused(policy)
+		return api.RedriveRejected(policy)
 	}
 
 	s.warnOfCodecs(ctx, source, target.Name)
@@ -70,7 +70,7 @@ func (s *Server) checkRedrive(ctx context.Context, c *request.Call, source strin
 // loopError rejects a RedrivePolicy whose dead letters would return to the source queue. It tolerates one that is
 // already stored or comes from the configuration, so that servers and clients still start. Such a policy has no effect.
 func (s *Server) loopError(c *request.Call, source, target, value string, cause error) error {
-	stored, _ := s.catalog.Look(source)
+	stored, _ := s.catalog.Cached(source)
 	switch {
 	case c == nil, s.broker.RedrivesTo(target)(stored):
 		return nil

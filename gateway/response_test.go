@@ -48,7 +48,7 @@ func (p *piped) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
 func serveLarge(t *testing.T, size int, limit int64, test func(t *testing.T, s *Server, dial func() net.Conn, returned *atomic.Int32)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s := newTestServer(t, func(o *Options) { o.MaxAnswerBytes = limit })
+		s := newTestServer(t, func(o *Options) { o.MaxResponseBytes = limit })
 		var returned atomic.Int32
 		s.routes["ListQueues"] = route{run: func(_ context.Context, c *request.Call, _ *wire.Input, out *wire.Encoder) error {
 			c.Undelivered = func([]byte) { returned.Add(1) }

@@ -340,7 +340,7 @@ func TestReady(t *testing.T) {
 // Changed limits apply to subsequent requests.
 func TestSetLimits(t *testing.T) {
 	t.Parallel()
-	s := newTestServer(t, func(o *Options) { o.MaxInFlight, o.MaxInFlightBytes, o.MaxAnswerBytes = 1, 64<<20, 128<<20 })
+	s := newTestServer(t, func(o *Options) { o.MaxInFlight, o.MaxInFlightBytes, o.MaxResponseBytes = 1, 64<<20, 128<<20 })
 	request := func() int { return do(s, jsonRequest(t.Context(), "FooBar", "{}")).status }
 	s.inFlight.Add(1)
 	if got := request(); got != 503 {

@@ -51,12 +51,12 @@ func (s *Server) queueName(ctx context.Context, c *request.Call, queueURL string
 	if err := queues.Await(ctx); err != nil {
 		return "", err
 	}
-	if _, known := queues.Look(path); known {
+	if _, known := queues.Cached(path); known {
 		return path, nil
 	}
 	// If the URL's last segment names a known queue, use it. Asking YDB for a topic at the whole path would cost a call
 	// per request, and the catalog's periodic scan finds such a topic anyway.
-	if _, known := queues.Look(name); known || !c.May(path) {
+	if _, known := queues.Cached(name); known || !c.May(path) {
 		return name, nil
 	}
 	if _, err = s.broker.Lookup(ctx, path); errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrInvalidName) {

@@ -128,7 +128,7 @@ func TestFullPartitionRejectsTheWholeCallOfABusyGroup(t *testing.T) {
 				}
 
 				c.want(test.err, c.elsewhere, c.busy, c.neighbor)
-				figures := c.pool.Figures(standard.Path)
+				figures := c.pool.Statistics(standard.Path)
 				if figures[0].Throttled != 4 || figures[1].Throttled != 0 {
 					c.t.Errorf("the partitions count %d and %d throttled messages, want 4 and 0", figures[0].Throttled, figures[1].Throttled)
 				}

@@ -50,7 +50,7 @@ func (r laneRig) skipNextWrite() {
 			},
 		}
 		response := &Ydb_Topic.StreamWriteMessage_WriteResponse{Acks: []*Ydb_Topic.StreamWriteMessage_WriteResponse_WriteAck{ack}}
-		return topicd.Fault{Answer: &writeFromServer{
+		return topicd.Fault{Response: &writeFromServer{
 			Status:        Ydb.StatusIds_SUCCESS,
 			ServerMessage: &Ydb_Topic.StreamWriteMessage_FromServer_WriteResponse{WriteResponse: response},
 		}}

@@ -59,7 +59,7 @@ func (s *Sequence) Disconnect() {
 //
 // A message is rejected only if it also fails alone as the first request of a new session. A session that
 // fails to open, or a failed search, is retried until ctx ends, unless the topic is missing or read-only.
-// Errors: *RefusedError, ErrTopicGone, ErrUnavailable when ctx ended first.
+// Errors: *RejectedError, ErrTopicGone, ErrUnavailable when ctx ended first.
 func (s *Sequence) Write(ctx context.Context, messages []Numbered) error {
 	err := s.retry(ctx, messages, func(m *Map, again bool) error {
 		err := s.writeNumbered(messages, again, func(messages []Numbered, tried bool) error {

@@ -29,19 +29,19 @@ type Numbered struct {
 // key returns the message's position in the key space.
 func (n *Numbered) key() position { return positionOf(GroupHash(cmp.Or(n.Group, n.Key))) }
 
-// RefusedError reports that the topic rejected a message permanently. Messages with lower numbers
+// RejectedError reports that the topic rejected a message permanently. Messages with lower numbers
 // are durable. The caller must record the rejection before it writes a higher number, because the
 // rejected number then counts as written.
-type RefusedError struct {
+type RejectedError struct {
 	Number int64
 	Err    error
 }
 
-func (e *RefusedError) Error() string {
+func (e *RejectedError) Error() string {
 	return fmt.Sprintf("message %d was rejected: %v", e.Number, e.Err)
 }
 
-func (e *RefusedError) Unwrap() error { return e.Err }
+func (e *RejectedError) Unwrap() error { return e.Err }
 
 // maxDoublings limits how often the timeout for an acknowledgement, or for opening a session, is doubled.
 const maxDoublings = 4
@@ -83,7 +83,7 @@ func (d *destination) retry(ctx context.Context, messages []Numbered, attempt fu
 			d.readOnly = readOnly{}
 		}
 
-		var rejected *RefusedError
+		var rejected *RejectedError
 		switch {
 		case errors.As(err, &rejected), errors.Is(err, ErrTopicGone):
 			return err
@@ -95,7 +95,7 @@ func (d *destination) retry(ctx context.Context, messages []Numbered, attempt fu
 				return describeErr
 			}
 			if rejection := d.readOnly.check(err, describeErr == nil && slices.Equal(now.Active(), m.Active())); rejection != nil {
-				return &RefusedError{Number: messages[0].Number, Err: rejection}
+				return &RejectedError{Number: messages[0].Number, Err: rejection}
 			}
 		case kind == failureGone:
 			return fmt.Errorf("%w: %w", ErrTopicGone, err)

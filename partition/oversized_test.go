@@ -73,8 +73,8 @@ func TestRecordAboveTheRequestLimitIsRejected(t *testing.T) {
 				defer lanes.Disconnect()
 
 				err := lanes.Write(ctx, messages)
-				rejected, ok := errors.AsType[*RefusedError](err)
-				if !ok || rejected.Number != 3 || !ydb.SettingsRefused(err) || !strings.Contains(err.Error(), "10000") {
+				rejected, ok := errors.AsType[*RejectedError](err)
+				if !ok || rejected.Number != 3 || !ydb.SettingsRejected(err) || !strings.Contains(err.Error(), "10000") {
 					t.Fatalf("got %v, want a rejection of record 3 that names the limit", err)
 				}
 				testcheck.Must(t, lanes.Write(ctx, messages[3:]))

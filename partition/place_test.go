@@ -77,7 +77,7 @@ func TestWaitingCallFailsWholeUnlessAPartWasSent(t *testing.T) {
 					c.t.Errorf("partition 1 still counts %d bytes as admitted", n)
 				}
 
-				figures := c.pool.Figures(standard.Path)
+				figures := c.pool.Statistics(standard.Path)
 				if got := fmt.Sprint(figures[0].Throttled, figures[1].Throttled); got != test.throttled {
 					c.t.Errorf("the partitions count %s throttled messages, want %s", got, test.throttled)
 				}

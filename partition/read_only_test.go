@@ -21,7 +21,7 @@ func TestChangefeedRejectsWritesAtOnce(t *testing.T) {
 		}
 		s := p.Sequence(feed.Path, "moves")
 		defer s.Close()
-		var rejected *RefusedError
+		var rejected *RejectedError
 		if err := s.Write(r.t.Context(), batchOf(7, 2, false)); !errors.As(err, &rejected) || rejected.Number != 7 || !errors.Is(err, ErrReadOnly) {
 			r.t.Errorf("a move has %v", err)
 		}

@@ -102,7 +102,7 @@ func TestMoveIsResentAfterLostOwnership(t *testing.T) {
 		}
 		batch := inGroup(lowGroup, 7, 8, 9)
 		batch[1].Record.Codec = codec.Gzip
-		var rejected *RefusedError
+		var rejected *RejectedError
 		if err := w.Write(r.Context(), batch); !errors.As(err, &rejected) || rejected.Number != 8 {
 			r.Fatalf("got %v", err)
 		}
@@ -144,7 +144,7 @@ func TestRejectedMoveCostsFewRequests(t *testing.T) {
 				batch := inGroup(lowGroup, numbers...)
 				batch[invalid-1].Record.Codec = codecID
 
-				var rejected *RefusedError
+				var rejected *RejectedError
 				if err := w.Write(r.Context(), batch); !errors.As(err, &rejected) || rejected.Number != int64(invalid) {
 					r.Fatalf("got %v, want the rejection of message %d", err, invalid)
 				}
@@ -181,7 +181,7 @@ func TestClusteredRejectionsCostFewRequests(t *testing.T) {
 			}
 
 			for _, number := range invalid {
-				var rejected *RefusedError
+				var rejected *RejectedError
 				if err := w.Write(r.Context(), batch[number-3:]); !errors.As(err, &rejected) || rejected.Number != int64(number) {
 					r.Fatalf("got %v, want the rejection of message %d", err, number)
 				}

@@ -124,7 +124,7 @@ func TestSequenceRejected(t *testing.T) {
 		stored   string
 	}{{0, 3, "[1 2]"}, {3, 5, "[1 2 4]"}, {5, 0, "[1 2 4 6]"}} {
 		err := s.Write(t.Context(), batch[tt.from:])
-		var rejected *RefusedError
+		var rejected *RejectedError
 		if tt.rejected == 0 && err != nil || tt.rejected > 0 && (!errors.As(err, &rejected) || rejected.Number != tt.rejected) {
 			t.Errorf("from %d: %v", tt.from, err)
 		}

@@ -12,16 +12,16 @@ import (
 	"sqsgate/partition/writes"
 )
 
-// Figures are the statistics of this process's writes to a partition. They are reset when the
+// Statistics are the statistics of this process's writes to a partition. They are reset when the
 // topic has been idle for Options.IdleTimeout.
-type Figures struct {
+type Statistics struct {
 	Messages  int64 // acknowledged
 	Bytes     int64 // data bytes of the acknowledged messages
 	Throttled int64 // messages that got ErrThrottled
 	Queued    int64 // bytes currently waiting for a response
 }
 
-// counters holds the counters behind a partition's Figures. It outlives the partition's writer.
+// counters holds the counters behind a partition's Statistics. It outlives the partition's writer.
 type counters struct {
 	messages, bytes, throttled atomic.Int64
 	// quotaBytes is the data bytes plus the metadata and storedOverhead, as the write quota counts them.
@@ -57,9 +57,9 @@ func (t *topic) pruneCounters() {
 	}
 }
 
-// Figures returns the statistics of each partition of a topic that this process wrote to. It
+// Statistics returns the statistics of each partition of a topic that this process wrote to. It
 // makes no server call and does not count as a use of the topic.
-func (p *Pool) Figures(path string) map[int64]Figures {
+func (p *Pool) Statistics(path string) map[int64]Statistics {
 	t := p.existing(path)
 	if t == nil {
 		return nil
@@ -67,7 +67,7 @@ func (p *Pool) Figures(path string) map[int64]Figures {
 	return t.writeStats()
 }
 
-// Writes returns the totals of this process's sends to a topic, and the partitions that it last saw. Like Figures, it
+// Writes returns the totals of this process's sends to a topic, and the partitions that it last saw. Like Statistics, it
 // reads only memory, and starts again from the zero value when the topic has been idle.
 func (p *Pool) Writes(path string) (totals writes.Totals, layout writes.Layout) {
 	t := p.existing(path)
@@ -144,7 +144,7 @@ func AtLimit(err error) (atLimit, byFIFORate bool) {
 // FIFORate returns the messages per second that each partition of a FIFO topic accepts.
 func (p *Pool) FIFORate() int { return p.opts.FIFORate }
 
-func (t *topic) writeStats() map[int64]Figures {
+func (t *topic) writeStats() map[int64]Statistics {
 	t.mu.RLock()
 	countersByID := maps.Clone(t.countersByID)
 	queued := make(map[int64]int64, len(t.writers))
@@ -155,9 +155,9 @@ func (t *topic) writeStats() map[int64]Figures {
 		queued[w.id] += w.gate.queued.Load() + w.gate.waiting.Load()
 	}
 	t.mu.RUnlock()
-	out := make(map[int64]Figures, len(countersByID))
+	out := make(map[int64]Statistics, len(countersByID))
 	for id, stats := range countersByID {
-		out[id] = Figures{
+		out[id] = Statistics{
 			Messages: stats.messages.Load(), Bytes: stats.bytes.Load(),
 			Throttled: stats.throttled.Load(), Queued: queued[id],
 		}

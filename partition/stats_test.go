@@ -18,7 +18,7 @@ func TestStats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScripted(Info{ID: 0, Active: true})
 		p := newPool(t, s, Options{FIFORate: 10, ThrottleWait: -1})
-		if got := p.Figures(fifo.Path); got != nil {
+		if got := p.Statistics(fifo.Path); got != nil {
 			t.Errorf("before a write: %v", got)
 		}
 		var batch []Message
@@ -31,7 +31,7 @@ func TestStats(t *testing.T) {
 				rejected++
 			}
 		}
-		got := p.Figures(fifo.Path)
+		got := p.Statistics(fifo.Path)
 		if f := got[0]; rejected != 4 || f.Messages != 10 || f.Throttled != 4 || f.Bytes == 0 || f.Queued != 0 || len(got) != 1 {
 			t.Errorf("%d were refused, figures %+v", rejected, got)
 		}
@@ -43,15 +43,15 @@ func TestStats(t *testing.T) {
 			}
 			synctest.Wait()
 		}
-		if diff := cmp.Diff(got, p.Figures(fifo.Path)); diff != "" {
+		if diff := cmp.Diff(got, p.Statistics(fifo.Path)); diff != "" {
 			t.Errorf("after a while (-want +got):\n%s", diff)
 		}
 		// Reading the statistics does not keep the topic in memory.
 		for range 5 {
 			testcheck.Elapse(4 * time.Minute)
-			p.Figures(fifo.Path)
+			p.Statistics(fifo.Path)
 		}
-		if got := p.Figures(fifo.Path); got != nil {
+		if got := p.Statistics(fifo.Path); got != nil {
 			t.Errorf("kept for an idle topic: %v", got)
 		}
 		closePool(t, p)

@@ -100,7 +100,7 @@ func TestOnlyFullPartitionsCountAsThrottled(t *testing.T) {
 			t.Errorf("%d of four messages were throttled, want all", n)
 		}
 
-		figures := p.Figures(fifo.Path)
+		figures := p.Statistics(fifo.Path)
 		if got := fmt.Sprint(figures[0].Throttled, figures[1].Throttled, figures[2].Throttled); got != "0 2 2" {
 			t.Errorf("the partitions count %s throttled messages, want 0 2 2", got)
 		}
@@ -148,7 +148,7 @@ func TestResentMessagesAreNotCountedAgain(t *testing.T) {
 		testcheck.Sleep(time.Second)
 		again := countThrottled(t, p, two, WriteOptions{Whole: true, Resent: true})
 
-		figure := p.Figures(fifo.Path)[0].Throttled
+		figure := p.Statistics(fifo.Path)[0].Throttled
 		byCause := testcheck.MetricSum(t, registry, "sqsgate_partition_throttled_sends_total")
 		failed := testcheck.MetricSum(t, registry, "sqsgate_partition_failed_messages_total")
 		if got := fmt.Sprint(first, again, figure, byCause, failed); got != "2 2 2 2 2" {

@@ -56,7 +56,7 @@ func TestLanesReportTheLowestRejectionOfAllProducers(t *testing.T) {
 			batch := slices.Concat(inGroup(lowGroup, 1), inGroup(highGroup, 2), inGroup(groups[0], 3), inGroup(groups[1], 4))
 
 			err := r.pool.Lanes(standard.Path, "p").Write(r.Context(), batch)
-			if refused, ok := errors.AsType[*RefusedError](err); !ok || refused.Number != 3 {
+			if refused, ok := errors.AsType[*RejectedError](err); !ok || refused.Number != 3 {
 				r.Errorf("got %v, want a rejection of number 3", err)
 			}
 			r.want(1, 2)

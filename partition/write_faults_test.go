@@ -22,7 +22,7 @@ type (
 )
 
 func endSession(code Ydb.StatusIds_StatusCode, text string) topicd.Fault {
-	return topicd.Fault{Answer: &writeFromServer{Status: code, Issues: []*Ydb_Issue.IssueMessage{{Message: text}}}}
+	return topicd.Fault{Response: &writeFromServer{Status: code, Issues: []*Ydb_Issue.IssueMessage{{Message: text}}}}
 }
 
 // disownable returns a function that drops the ownership of the sessions that have sent a request. Their
@@ -84,7 +84,7 @@ func reportLast(c *topicd.Control, last int64) {
 		}
 		stale := proto.CloneOf(m)
 		stale.GetInitResponse().LastSeqNo = last
-		return topicd.Fault{Answer: stale}
+		return topicd.Fault{Response: stale}
 	})
 }
 
@@ -115,7 +115,7 @@ func describedAsLarge(response *Ydb_Topic.DescribePartitionResponse) topicd.Faul
 	if err := response.GetOperation().GetResult().MarshalFrom(&result); err != nil {
 		panic(err)
 	}
-	return topicd.Fault{Answer: response}
+	return topicd.Fault{Response: response}
 }
 
 // numberedWriter is a Sequence or Lanes.

@@ -24,7 +24,7 @@ func (c *Control) RejectWrite(scope string) (undo func()) {
 		if isWrite && stream == 0 && c.covers(scope, p.Path) {
 			stream = p.Stream
 			c.hit("RejectWrite", p.Method, p.Path)
-			return Fault{Answer: &writeFromServer{
+			return Fault{Response: &writeFromServer{
 				Status: Ydb.StatusIds_OVERLOADED, Issues: issues("status is not ok: try later. Write inflight limit reached"),
 			}}
 		}

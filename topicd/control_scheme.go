@@ -14,7 +14,7 @@ import (
 // a scope as for Stall, and undo cancels what is left of the fault.
 // Source: ydb/core/persqueue/public/schema/schema_operation.cpp.
 func (c *Control) SkipChanges(path string, count int) (undo func()) {
-	return c.interceptChanges("SkipChanges", path, count, func(success proto.Message) Fault { return Fault{Answer: success} })
+	return c.interceptChanges("SkipChanges", path, count, func(success proto.Message) Fault { return Fault{Response: success} })
 }
 
 // FailChangeLookups responds with SCHEME_ERROR to the next count calls of DropTopic, AlterTopic and RemoveDirectory,

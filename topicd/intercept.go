@@ -49,9 +49,9 @@ type Fault struct {
 	Err error
 	// Status ends the call with a YDB status, in its response or in the last message of the stream.
 	Status Ydb.StatusIds_StatusCode
-	// Answer is sent to the client in place of the server's message. If the intercepted message is the client's,
+	// Response is sent to the client in place of the server's message. If the intercepted message is the client's,
 	// it is not served.
-	Answer proto.Message
+	Response proto.Message
 	// Drop discards the message. A unary call then never gets a response.
 	Drop bool
 
@@ -158,8 +158,8 @@ func (c *Control) unary(ctx context.Context, method string, req any, next grpc.U
 		return nil, f.Err
 	case f.Status != 0:
 		return failure(method, f.Status), nil
-	case f.Answer != nil:
-		return f.Answer, nil
+	case f.Response != nil:
+		return f.Response, nil
 	default:
 		c.lost(ctx, method, p.Path, req)
 		return nil, c.hang(ctx)
@@ -298,8 +298,8 @@ func (s *faultyStream) inject(f Fault) error {
 		defer s.mu.Unlock()
 		s.ended = true
 		return errors.Join(err, io.ErrClosedPipe)
-	case f.Answer != nil:
-		return s.send(f.Answer)
+	case f.Response != nil:
+		return s.send(f.Response)
 	case f.silence:
 		s.silence()
 		return errInjected // the handler returns, and the stream is kept open

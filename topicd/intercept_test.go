@@ -47,7 +47,7 @@ func TestInterceptUnary(t *testing.T) {
 				t.Errorf("answered %v", err)
 			}
 
-			control.Intercept(once("DescribeTopic", d, nil, Fault{Answer: &Ydb_Topic.DescribeTopicResponse{
+			control.Intercept(once("DescribeTopic", d, nil, Fault{Response: &Ydb_Topic.DescribeTopicResponse{
 				Operation: operation(nil, statusf(Ydb.StatusIds_ABORTED, "made up")),
 			}}))
 			res, err = describe(t.Context())
@@ -130,7 +130,7 @@ func (ts *testServer) mustReaderOf(t *testing.T, control *Control) *reader {
 	t.Helper()
 	r := ts.mustReader(t, "t", "", 0)
 	r.accept(0)
-	control.Intercept(once("StreamRead", FromClient, nil, Fault{Answer: &readFromServer{
+	control.Intercept(once("StreamRead", FromClient, nil, Fault{Response: &readFromServer{
 		Status: Ydb.StatusIds_SUCCESS,
 		ServerMessage: &Ydb_Topic.StreamReadMessage_FromServer_ReadResponse{
 			ReadResponse: &Ydb_Topic.StreamReadMessage_ReadResponse{BytesSize: 42},

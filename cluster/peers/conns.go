@@ -61,9 +61,9 @@ func (c *Conns) Do(ctx context.Context, address string, request []byte, late fun
 	return s.do(ctx, request, late)
 }
 
-// Trouble returns the error of the last attempt to connect to an address. It returns nil if that
+// LastError returns the error of the last attempt to connect to an address. It returns nil if that
 // attempt succeeded or there was none.
-func (c *Conns) Trouble(address string) error {
+func (c *Conns) LastError(address string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if to := c.by[address]; to != nil {

@@ -24,17 +24,17 @@ const (
 	handshakeTimeout = 5 * time.Second
 )
 
-// RefusedError means that one side rejected the handshake.
-type RefusedError struct {
+// RejectedError means that one side rejected the handshake.
+type RejectedError struct {
 	// Reason is "database", "protocol", "secret", "tls", or "greeting" for a malformed handshake.
 	Reason string
 	Text   string
 }
 
-func (e *RefusedError) Error() string { return "peer handshake rejected: " + e.Text }
+func (e *RejectedError) Error() string { return "peer handshake rejected: " + e.Text }
 
 func reject(reason, format string, args ...any) error {
-	return &RefusedError{Reason: reason, Text: fmt.Sprintf(format, args...)}
+	return &RejectedError{Reason: reason, Text: fmt.Sprintf(format, args...)}
 }
 
 // handshake runs either side of the handshake. The client sends its proof first, so that a server
@@ -115,8 +115,8 @@ func check(conn io.ReadWriter, o *Options, role string, client, server []byte) e
 	if _, err := readMessage(conn, &p); err != nil {
 		return err
 	}
-	if p.Refusal != "" {
-		return &RefusedError{Reason: p.Reason, Text: p.Refusal}
+	if p.Rejection != "" {
+		return &RejectedError{Reason: p.Reason, Text: p.Rejection}
 	}
 	if len(o.Secrets) == 0 && len(p.MACs) == 0 {
 		return nil
@@ -136,9 +136,9 @@ func check(conn io.ReadWriter, o *Options, role string, client, server []byte) e
 
 // abortHandshake sends the reason for a rejection to the other side, and returns err.
 func abortHandshake(conn io.Writer, err error) error {
-	var rejected *RefusedError
+	var rejected *RejectedError
 	if errors.As(err, &rejected) {
-		_, _ = writeMessage(conn, &proof{Reason: rejected.Reason, Refusal: rejected.Text}) // best effort
+		_, _ = writeMessage(conn, &proof{Reason: rejected.Reason, Rejection: rejected.Text}) // best effort
 	}
 	return err
 }

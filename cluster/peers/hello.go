@@ -16,7 +16,7 @@ type hello struct {
 
 // proof is the second handshake message: one MAC per secret, or the reason for a rejection.
 type proof struct {
-	MACs    [][]byte `msg:"p"`
-	Reason  string   `msg:"e"`
-	Refusal string   `msg:"t"`
+	MACs      [][]byte `msg:"p"`
+	Reason    string   `msg:"e"`
+	Rejection string   `msg:"t"`
 }

@@ -136,7 +136,7 @@ func (z *proof) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.AppendString(o, z.Reason)
 	// string "t"
 	o = append(o, 0xa1, 0x74)
-	o = msgp.AppendString(o, z.Refusal)
+	o = msgp.AppendString(o, z.Rejection)
 	return
 }
 
@@ -184,7 +184,7 @@ func (z *proof) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				return
 			}
 		case "t":
-			z.Refusal, bts, err = msgp.ReadStringBytes(bts)
+			z.Rejection, bts, err = msgp.ReadStringBytes(bts)
 			if err != nil {
 				err = msgp.WrapError(err, "Refusal")
 				return
@@ -207,6 +207,6 @@ func (z *proof) Msgsize() (s int) {
 	for za0001 := range z.MACs {
 		s += msgp.BytesPrefixSize + len(z.MACs[za0001])
 	}
-	s += 2 + msgp.StringPrefixSize + len(z.Reason) + 2 + msgp.StringPrefixSize + len(z.Refusal)
+	s += 2 + msgp.StringPrefixSize + len(z.Reason) + 2 + msgp.StringPrefixSize + len(z.Rejection)
 	return
 }

@@ -18,7 +18,7 @@ func TestHandshakeMessagesKeepTheirEncoding(t *testing.T) {
 	}{
 		{&hello{Magic: "m", Min: 3, Max: 300, Database: "/d", StateRoot: "s", Name: "n", Nonce: []byte{1}, Instance: []byte{2}}, new(hello), "88a16da16da16c03a168cd012ca164a22f64a173a173a16ea16ea172c40101a169c40102"},
 		{&proof{MACs: [][]byte{{1}, {2, 3}}}, new(proof), "83a17092c40101c4020203a165a0a174a0"},
-		{&proof{Reason: "r", Refusal: "t"}, new(proof), "83a17090a165a172a174a174"},
+		{&proof{Reason: "r", Rejection: "t"}, new(proof), "83a17090a165a172a174a174"},
 	} {
 		got, err := c.value.MarshalMsg(nil)
 		if err != nil || hex.EncodeToString(got) != c.encoded {

@@ -81,7 +81,7 @@ func TestRequestsAndResponses(t *testing.T) {
 			t.Errorf("request of %d bytes: answer of %d, %v", len(request), len(response), err)
 		}
 	}
-	if err := c.Trouble(to); err != nil {
+	if err := c.LastError(to); err != nil {
 		t.Errorf("trouble %v", err)
 	}
 }
@@ -111,7 +111,7 @@ func TestUnauthenticatedPeersAreRejected(t *testing.T) {
 			o := options()
 			test.change(&o)
 			_, err := dial(t, o).Do(t.Context(), to, []byte("x"), nil)
-			var rejected *peers.RefusedError
+			var rejected *peers.RejectedError
 			if !errors.Is(err, peers.ErrNotSent) || !errors.As(err, &rejected) || rejected.Reason != test.reason {
 				t.Errorf("answer %v, want a refusal for %s", err, test.reason)
 			}
@@ -300,7 +300,7 @@ func TestClosedPort(t *testing.T) {
 			t.Errorf("answer %v, want ErrNobodyListens", err)
 		}
 	}
-	if c.Trouble(address) == nil {
+	if c.LastError(address) == nil {
 		t.Error("there is no trouble")
 	}
 }

@@ -68,7 +68,7 @@ func NewServer(o Options, h Handler) (*Server, error) {
 	var line repeats.Line
 	log := o.logger()
 	onHandshake := func(from net.Addr, err error) {
-		var rejected *RefusedError
+		var rejected *RejectedError
 		if !errors.As(err, &rejected) {
 			return
 		}

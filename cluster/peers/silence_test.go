@@ -128,7 +128,7 @@ func TestSilentConnection(t *testing.T) {
 		if took := time.Since(silent); !errors.Is(err, peers.ErrUnanswered) || took > clientLimit {
 			t.Errorf("%v after %v", err, took)
 		}
-		if c.Trouble(address) == nil {
+		if c.LastError(address) == nil {
 			t.Error("there is no trouble")
 		}
 		if took := (<-left).Sub(silent); took > serverLimit {
@@ -136,7 +136,7 @@ func TestSilentConnection(t *testing.T) {
 		}
 
 		swallows.Store(false)
-		testcheck.EventuallySucceeds(t, reconnectLimit, "the client connects again", func() error { return c.Trouble(address) })
+		testcheck.EventuallySucceeds(t, reconnectLimit, "the client connects again", func() error { return c.LastError(address) })
 		if _, err := c.Do(t.Context(), address, []byte("x"), nil); err != nil {
 			t.Errorf("after the mend: %v", err)
 		}
@@ -152,7 +152,7 @@ func (c slowReader) Read(b []byte) (int, error) {
 	return c.Conn.Read(b)
 }
 
-// A request succeeds as soon as Trouble is nil again, although gRPC is not ready until it has read more.
+// A request succeeds as soon as LastError is nil again, although gRPC is not ready until it has read more.
 func TestRequestRightAfterReconnecting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const to = "peer"
@@ -171,7 +171,7 @@ func TestRequestRightAfterReconnecting(t *testing.T) {
 			t.Fatalf("while it is unreachable: %v", err)
 		}
 		reachable.Store(true)
-		testcheck.EventuallySucceeds(t, 10*time.Second, "the client connects again", func() error { return c.Trouble(to) })
+		testcheck.EventuallySucceeds(t, 10*time.Second, "the client connects again", func() error { return c.LastError(to) })
 		if _, err := c.Do(t.Context(), to, []byte("x"), nil); err != nil {
 			t.Error(err)
 		}

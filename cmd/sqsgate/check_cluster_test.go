@@ -64,7 +64,7 @@ func TestCheckFailsWithoutKeyRanges(t *testing.T) {
 		if err := resp.GetOperation().GetResult().MarshalFrom(&topic); err != nil {
 			t.Error(err)
 		}
-		return topicd.Fault{Answer: resp}
+		return topicd.Fault{Response: resp}
 	})
 	cluster, _ := startCluster(t, topicd.Options{Control: control})
 	status, output := runOn(t, cluster, "check")

@@ -42,7 +42,7 @@ func TestCheckWarnsOfAConflictAndChangesNothing(t *testing.T) {
 	}
 
 	testcheck.Must(t, p.catalog.SNS().CatchUp(t.Context()))
-	if q, _ := p.catalog.Look("jobs"); len(q.Attributes) != 1 {
+	if q, _ := p.catalog.Cached("jobs"); len(q.Attributes) != 1 {
 		t.Errorf("the attributes have changed to %v", q.Attributes)
 	}
 }

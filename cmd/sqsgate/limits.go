@@ -35,7 +35,7 @@ func catalogLimits(l config.Limits) catalog.Limits {
 
 // receivedBytes returns the memory limit for received messages that are not yet encoded: half the
 // limit for responses.
-func receivedBytes(l config.Limits) int64 { return int64(l.AnswerBytes) / 2 }
+func receivedBytes(l config.Limits) int64 { return int64(l.ResponseBytes) / 2 }
 
 const (
 	// maxDeduplicationBytes is the default of limits.deduplication_bytes where memory allows it. It

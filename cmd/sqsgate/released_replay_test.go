@@ -79,7 +79,7 @@ func (g *embeddedGateway) checkReplays(replays []releasedReplay) {
 	}
 	for _, want := range replays {
 		got := g.awaitReplay(want.Queue)
-		if got.Status != "COMPLETED" || got.To != want.To || int(got.Sent) != len(want.Bodies) || got.Trouble != "" {
+		if got.Status != "COMPLETED" || got.To != want.To || int(got.Sent) != len(want.Bodies) || got.LastError != "" {
 			g.t.Errorf("%s has the replay %+v, want it completed with %d messages sent to %s", want.Queue, got, len(want.Bodies), want.To)
 		}
 		var bodies []string

@@ -44,7 +44,7 @@ func (p *gatewayProcess) reload(cfg config.Config) {
 	p.catalog.SetLimits(catalogLimits(p.cfg.Limits))
 	p.consumer.SetLimits(receivedBytes(p.cfg.Limits), int64(p.cfg.Limits.DelayedMessages))
 	p.consumer.SetDeduplicationBytes(deduplicationBytes(p.cfg.Limits, availableMemory(p.cfg.AvailableMemory)))
-	p.server.SetLimits(p.cfg.Limits.Requests, int64(p.cfg.Limits.RequestBytes), int64(p.cfg.Limits.AnswerBytes))
+	p.server.SetLimits(p.cfg.Limits.Requests, int64(p.cfg.Limits.RequestBytes), int64(p.cfg.Limits.ResponseBytes))
 	p.audit.Record(audit.Event{Action: "ReloadSettings", Outcome: audit.Success, Detail: strings.Join(config.Changed(before, p.cfg), ",")})
 	logReload(p.log, before, cfg)
 }

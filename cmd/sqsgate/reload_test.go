@@ -71,7 +71,7 @@ func TestReloadLimits(t *testing.T) {
 		t.Errorf("statuses %d and %d with room for one queue", one, two)
 	}
 	after := before
-	after.Limits.Queues, after.Limits.HeaderBytes, after.Limits.AnswerBytes, after.Region = 2, 8<<10, 128<<20, "eu-west-1"
+	after.Limits.Queues, after.Limits.HeaderBytes, after.Limits.ResponseBytes, after.Region = 2, 8<<10, 128<<20, "eu-west-1"
 	reloads <- after
 	testcheck.Eventually(t, 20*time.Second, "the log", func() bool { return log.Has("need a restart") })
 	if !log.Has(`changed="limits-queues limits-response-bytes"`) || !log.Has(`settings="region limits-header-bytes"`) {

@@ -70,10 +70,10 @@ func (g *embeddedGateway) wantServices() {
 	g.t.Helper()
 	for i := range savedServices {
 		name := fmt.Sprint("service", i)
-		if q, _ := g.process.catalog.Look(name); q.Attributes["RedrivePolicy"] == "" {
+		if q, _ := g.process.catalog.Cached(name); q.Attributes["RedrivePolicy"] == "" {
 			g.t.Errorf("%s or its redrive policy is missing", name)
 		}
-		if _, _, exists := g.process.catalog.SNS().Look(entry.Subscription("events", name)); !exists {
+		if _, _, exists := g.process.catalog.SNS().Cached(entry.Subscription("events", name)); !exists {
 			g.t.Errorf("the subscription of %s is missing", name)
 		}
 	}
@@ -156,7 +156,7 @@ func TestDeniedPeriodLeavesARestoreReady(t *testing.T) {
 
 			allow()
 			testcheck.Sleep(5 * time.Second)
-			q, _ := g.process.catalog.Look("orders@shop")
+			q, _ := g.process.catalog.Cached("orders@shop")
 			failing, _ := g.failingGauges()
 			if (q.Attributes["MessageRetentionPeriod"] == period) != retried || failing != "" {
 				t.Errorf("with a period of %s s and the right, the attributes are %v, and the gauges %q fail", period, q.Attributes, failing)

@@ -32,7 +32,7 @@ func drainTime(cfg config.Config) time.Duration {
 	if cfg.StopDelay == nil { // not a gateway
 		return 0
 	}
-	if cfg.Several() {
+	if cfg.ClusterMode() {
 		return *cfg.StopDelay + lastPoll
 	}
 	return *cfg.StopDelay

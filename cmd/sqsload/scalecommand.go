@@ -92,9 +92,9 @@ func (c *scaleCommand) rate() (float64, error) {
 	}
 
 	switch cli.CanonicalScenario(string(c.Scenario)) {
-	case load.Send, load.Life, load.Soak, load.HotKey:
+	case load.Send, load.Cycle, load.Soak, load.HotKey:
 		return c.Target, nil
-	case load.SendBatch, load.LifeBatch:
+	case load.SendBatch, load.CycleBatch:
 		return c.Target / 10, nil
 	case load.Drain, load.Backlog, load.Mixed:
 	}

@@ -40,7 +40,7 @@ func changeAcks(control *topicd.Control, change func(*writeAck)) {
 		for _, ack := range response.GetWriteResponse().GetAcks() {
 			change(ack)
 		}
-		return topicd.Fault{Answer: response}
+		return topicd.Fault{Response: response}
 	})
 }
 

@@ -10,9 +10,9 @@ import (
 	"sqsgate/internal/format"
 )
 
-// ErrDamaged is wrapped by every error about records that cannot be decoded or are out of
+// ErrCorrupt is wrapped by every error about records that cannot be decoded or are out of
 // sequence.
-var ErrDamaged = errors.New("journal is corrupt")
+var ErrCorrupt = errors.New("journal is corrupt")
 
 const (
 	magic0 = 0x5A
@@ -91,19 +91,19 @@ func (r *record) encode() []byte {
 // decode reads one record. The chunk of a snapshot aliases b.
 func decode(b []byte) (*record, error) {
 	if len(b) < headerBytes+crcBytes || b[0] != magic0 || b[1] != magic1 {
-		return nil, fmt.Errorf("%w: not a journal record", ErrDamaged)
+		return nil, fmt.Errorf("%w: not a journal record", ErrCorrupt)
 	}
 	body, sum := b[:len(b)-crcBytes], binary.BigEndian.Uint32(b[len(b)-crcBytes:])
 	if crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)) != sum {
-		return nil, fmt.Errorf("%w: checksum of a record does not match", ErrDamaged)
+		return nil, fmt.Errorf("%w: checksum of a record does not match", ErrCorrupt)
 	}
 
 	// The version is checked after the checksum, so that corruption is not reported as a need to upgrade.
 	if b[2] > latestVersion {
-		return nil, fmt.Errorf("%w: record version %d needs a newer sqsgate (this one reads up to version %d); upgrade instead of resetting the journal", ErrDamaged, b[2], latestVersion)
+		return nil, fmt.Errorf("%w: record version %d needs a newer sqsgate (this one reads up to version %d); upgrade instead of resetting the journal", ErrCorrupt, b[2], latestVersion)
 	}
 	if b[2] < withoutIDs {
-		return nil, fmt.Errorf("%w: unsupported record version %d", ErrDamaged, b[2])
+		return nil, fmt.Errorf("%w: unsupported record version %d", ErrCorrupt, b[2])
 	}
 
 	r := &record{typ: recordType(b[3]), version: b[2]}
@@ -126,11 +126,11 @@ func decode(b []byte) (*record, error) {
 		r.chunkBytes = d.b
 		d.b = nil
 	default:
-		return nil, fmt.Errorf("%w: unknown record type %d", ErrDamaged, r.typ)
+		return nil, fmt.Errorf("%w: unknown record type %d", ErrCorrupt, r.typ)
 	}
 
 	if d.bad || len(d.b) != 0 {
-		return nil, fmt.Errorf("%w: record of type %d has a malformed body", ErrDamaged, r.typ)
+		return nil, fmt.Errorf("%w: record of type %d has a malformed body", ErrCorrupt, r.typ)
 	}
 	return r, nil
 }

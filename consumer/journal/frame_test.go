@@ -96,10 +96,10 @@ func TestDecodeRejectsCorruptRecords(t *testing.T) {
 	for i := range good {
 		bad := bytes.Clone(good)
 		bad[i] ^= 0x10
-		if _, err := decode(bad); !errors.Is(err, ErrDamaged) {
+		if _, err := decode(bad); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("byte %d flipped: error %v, want ErrDamaged", i, err)
 		}
-		if _, err := decode(good[:i]); !errors.Is(err, ErrDamaged) {
+		if _, err := decode(good[:i]); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("cut to %d bytes: error %v, want ErrDamaged", i, err)
 		}
 	}
@@ -112,7 +112,7 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r, err := decode(b)
 		if err != nil {
-			if !errors.Is(err, ErrDamaged) {
+			if !errors.Is(err, ErrCorrupt) {
 				t.Fatalf("error %v does not wrap ErrDamaged", err)
 			}
 			return
@@ -229,7 +229,7 @@ func TestFold(t *testing.T) {
 				err = f.finish()
 			}
 			if tt.corrupt {
-				if !errors.Is(err, ErrDamaged) {
+				if !errors.Is(err, ErrCorrupt) {
 					t.Fatalf("error %v, want ErrDamaged", err)
 				}
 				return

@@ -17,14 +17,14 @@ func Inspect(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path s
 	if err != nil {
 		return Recovery{}, false, err
 	}
-	return all[0].Replay, all[0].Found, all[0].Err
+	return all[0].Recovery, all[0].Found, all[0].Err
 }
 
 // Inspected is the result of Inspect for one key. Err reports corruption of that key's records.
 type Inspected struct {
-	Replay Recovery
-	Found  bool
-	Err    error
+	Recovery Recovery
+	Found    bool
+	Err      error
 }
 
 // InspectAll returns the current journals of several data partitions in one read, without fencing their owners. Results are
@@ -43,7 +43,7 @@ func InspectAll(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, pat
 		if err := cmp.Or(s.err, s.fold.finish()); err != nil {
 			all[i].Err = fmt.Errorf("inspecting the journal of partition %d: %w", key.Partition, err)
 		} else {
-			all[i] = Inspected{Replay: s.fold.recovery, Found: s.fold.seen}
+			all[i] = Inspected{Recovery: s.fold.recovery, Found: s.fold.seen}
 		}
 	}
 	return all, nil

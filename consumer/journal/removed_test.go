@@ -66,7 +66,7 @@ func removeDuringScan(t *testing.T, fault topicd.Fault) {
 		if _, err = open(key, scan); ydb.Is(err, Ydb.StatusIds_UNAVAILABLE) {
 			_, err = open(key, scan) // with a new read session
 		}
-		if !errors.Is(err, journal.ErrDamaged) {
+		if !errors.Is(err, journal.ErrCorrupt) {
 			t.Errorf("error %v, want ErrDamaged", err)
 		}
 	})

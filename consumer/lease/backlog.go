@@ -81,7 +81,7 @@ func (b *backlog) dropFirst() {
 	}
 }
 
-// NoteBacklog journals the deduplication IDs of sent messages that have not been checked for duplicates yet (see Judged).
+// NoteBacklog journals the deduplication IDs of sent messages that have not been checked for duplicates yet (see CheckedUpTo).
 // It sorts ids.
 func (m *Machine) NoteBacklog(ids []BacklogID) {
 	slices.SortFunc(ids, func(a, b BacklogID) int { return cmp.Compare(a.Offset, b.Offset) })
@@ -110,7 +110,7 @@ func (m *Machine) addBacklog(id BacklogID) bool {
 	if !m.cfg.FIFO || id.Hash == (Hash{}) {
 		return false
 	}
-	if id.Offset < m.Judged() || len(m.backlog.entries) >= dedupCapacity {
+	if id.Offset < m.CheckedUpTo() || len(m.backlog.entries) >= dedupCapacity {
 		return false
 	}
 	return m.backlog.add(id)
@@ -119,7 +119,7 @@ func (m *Machine) addBacklog(id BacklogID) bool {
 // trimBacklog drops the leading IDs that have expired at now, or whose messages have been checked for duplicates.
 func (m *Machine) trimBacklog(now int64) {
 	for len(m.backlog.entries) > 0 {
-		if id := m.backlog.at(0); id.Offset >= m.Judged() && now-id.Time < m.cfg.DeduplicationWindow {
+		if id := m.backlog.at(0); id.Offset >= m.CheckedUpTo() && now-id.Time < m.cfg.DeduplicationWindow {
 			return
 		}
 		m.backlog.dropFirst()

@@ -33,8 +33,8 @@ func TestBacklogIDs(t *testing.T) {
 	for name, m := range map[string]*lease.Machine{"live": live, "replayed": replayed, "restored": restored} {
 		want := func(checked int64, ids ...lease.BacklogID) {
 			t.Helper()
-			if got := m.Backlog(); !slices.Equal(got, ids) || m.Judged() != checked {
-				t.Errorf("%s: %v, checked below %d; want %v, %d", name, got, m.Judged(), ids, checked)
+			if got := m.Backlog(); !slices.Equal(got, ids) || m.CheckedUpTo() != checked {
+				t.Errorf("%s: %v, checked below %d; want %v, %d", name, got, m.CheckedUpTo(), ids, checked)
 			}
 		}
 		want(1, id(1), id(2), id(5))

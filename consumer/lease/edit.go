@@ -24,7 +24,7 @@ type Pick struct {
 
 // edit applies a Discard, Redrive or ReleasePicks, and skips the messages whose state does not allow it.
 func (m *Machine) edit(in Input) {
-	response := Effect{Kind: Answer, Outcome: Done}
+	response := Effect{Kind: Response, Outcome: Done}
 	var order redriveOrder
 	for _, p := range in.Picks {
 		n, s, ref := m.lookup(p.Offset)

@@ -101,7 +101,7 @@ func (d *editDriver) edit(t *rapid.T) {
 	if stale {
 		pick.Receives--
 	}
-	neverLoaded := e.Offset >= d.m.Judged() && !d.m.MoveWaits()
+	neverLoaded := e.Offset >= d.m.CheckedUpTo() && !d.m.MoveWaits()
 	overtakes := kind == lease.Redrive && d.followsInFlight(e)
 	response := d.step(lease.Input{Kind: kind, Picks: []lease.Pick{pick}})
 	applies := !e.gone && e.move == 0 && !stale && !overtakes && (kind == lease.ReleasePicks || !e.flying)

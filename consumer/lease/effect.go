@@ -26,10 +26,10 @@ type EffectKind uint8
 
 // The effects of a Step.
 const (
-	// Answer carries the Outcome of the step's Receive, Delete, Visibility, MoveOut or Purge, and the Deliveries of a
-	// Receive. Each of these inputs yields exactly one Answer. The Answer may be sent to a client only after the ops of this
+	// Response carries the Outcome of the step's Receive, Delete, Visibility, MoveOut or Purge, and the Deliveries of a
+	// Receive. Each of these inputs yields exactly one Response. The Response may be sent to a client only after the ops of this
 	// step and all earlier steps are durable.
-	Answer EffectKind = iota + 1
+	Response EffectKind = iota + 1
 	// Move asks the caller to write the message at Offset to the queue Target, under the sequence number Sequence. The
 	// caller may start once the ops of this step are durable.
 	Move
@@ -53,7 +53,7 @@ type Effect struct {
 	// Behind of a Move means that the move began before a restart, and that an earlier message of its FIFO group may have been
 	// rejected since. Unless the target already has the message, the caller must report it as Unmovable.
 	Behind   bool
-	Moves    int // of an Answer: how many moves began, or how many Picks were changed
+	Moves    int // of an Response: how many moves began, or how many Picks were changed
 	Group    Hash
 	Receives uint32 // of a Move: the receive count
 	// FirstReceived of a Move is the time of the first receive, in ms since the epoch; 0 = never.

@@ -221,7 +221,7 @@ func (d *driver) follow(t *rapid.T, effects []lease.Effect, in lease.Input, want
 	var response lease.Effect
 	for _, e := range effects {
 		switch e.Kind {
-		case lease.Answer:
+		case lease.Response:
 			responses++
 			if e.Outcome != want {
 				t.Fatalf("answer %+v to %+v, want outcome %d", e, in, want)
@@ -472,7 +472,7 @@ func (d *driver) restart(t *rapid.T) {
 		t.Fatal("a snapshot taken before the messages are loaded does not restore")
 	}
 	m.Recovered(d.now)
-	checked := m.Judged()
+	checked := m.CheckedUpTo()
 	journaled := m.Journaled()
 	m.StartLoading()
 	d.m = m

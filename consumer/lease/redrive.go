@@ -112,7 +112,7 @@ func (m *Machine) moveOut(in Input) {
 		count = m.moveNext(in)
 	}
 
-	response := Effect{Kind: Answer, Outcome: Done, Moves: count}
+	response := Effect{Kind: Response, Outcome: Done, Moves: count}
 	if count > 0 {
 		response.Sequence = m.moves.next - 1
 	}

@@ -75,7 +75,7 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 		s.m.AncestorIDsRead()
 		return ""
 	case "offsets":
-		return fmt.Sprintf("checked=%d known=%d\n", s.m.Judged(), s.m.Known())
+		return fmt.Sprintf("checked=%d known=%d\n", s.m.CheckedUpTo(), s.m.Known())
 	case "expired-run":
 		count, before := s.m.ExpiredRun()
 		return fmt.Sprintf("count=%d before=%d\n", count, before)
@@ -238,7 +238,7 @@ func (s *story) step(in lease.Input) {
 			s.out.WriteByte('\n')
 		case lease.Drained:
 			fmt.Fprintf(&s.out, "drained %s\n", name(e.Group))
-		case lease.Answer:
+		case lease.Response:
 			fmt.Fprintf(&s.out, "answer %s", outcome(e.Outcome))
 			for _, d := range e.Deliveries {
 				fmt.Fprintf(&s.out, " %d(receives=%d first=%d until=%d)", d.Offset, d.Receives, d.FirstReceived, d.Deadline)

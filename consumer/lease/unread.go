@@ -201,9 +201,9 @@ func (m *Machine) firstOverflowed(ref uint32) uint32 {
 // 0. It skips a noisy tenant that is about to deliver an older message for the first time.
 func (m *Machine) firstUnread() uint32 {
 	s := &m.tenants
-	severalWait := s.turns.first() != s.turns.last()
+	clusterModeWait := s.turns.first() != s.turns.last()
 	for id := s.turns.first(); id != 0; id = s.all[id-1].turn.next {
-		if id-1 == failingTenant && severalWait && m.failingMustWait() {
+		if id-1 == failingTenant && clusterModeWait && m.failingMustWait() {
 			continue
 		}
 

@@ -43,7 +43,7 @@ type Queues interface {
 
 // DepthCounter is an optional interface of Queues that implements the list parameter "depth".
 type DepthCounter interface {
-	// AddDepths sets the Depth of each entry, or else its Trouble. It must return when ctx ends.
+	// AddDepths sets the Depth of each entry, or else its LastError. It must return when ctx ends.
 	AddDepths(ctx context.Context, list []QueueEntry)
 }
 
@@ -198,7 +198,7 @@ func (a *queueAPI) list(ctx context.Context, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := QueueList{Version: APIVersion, Queues: []QueueEntry{}, Trouble: problem}
+	out := QueueList{Version: APIVersion, Queues: []QueueEntry{}, LastError: problem}
 	if len(found) > limit {
 		found = found[:limit]
 		out.NextPageToken = base64.RawURLEncoding.EncodeToString([]byte(found[limit-1].Name))

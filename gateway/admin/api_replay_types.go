@@ -84,9 +84,9 @@ type Replay struct {
 	Sent int64 `json:"sent"`
 	// Total is how many messages the replay has to send. It is 0 until that is known.
 	Total int64 `json:"total"`
-	// Trouble explains why the replay has failed. While the replay runs, this is the error of its last
+	// LastError explains why the replay has failed. While the replay runs, this is the error of its last
 	// batch, such as a full disk.
-	Trouble string `json:"trouble"`
+	LastError string `json:"trouble"`
 }
 
 // ReplayList is the response to GET /api/queues/<name>/replays.

@@ -14,19 +14,19 @@ type QueueList struct {
 	Queues []QueueEntry `json:"queues"`
 	// NextPageToken is the `page_token` of the next page. It is empty on the last page.
 	NextPageToken string `json:"next_page_token"`
-	// Trouble explains why the list may be stale.
-	Trouble string `json:"trouble"`
+	// LastError explains why the list may be stale.
+	LastError string `json:"trouble"`
 }
 
 // GatewayList is the response to GET /api/gateways.
 type GatewayList struct {
 	Version int `json:"version"`
-	// Several reports whether `--peer-listen` is set. Without it, `gateways` is empty.
-	Several bool `json:"several"`
+	// ClusterMode reports whether `--peer-listen` is set. Without it, `gateways` is empty.
+	ClusterMode bool `json:"several"`
 	// Gateways lists the gateways, ordered by name. It is never null.
 	Gateways []Gateway `json:"gateways"`
-	// Trouble explains why the responding gateway is currently not a member of the gateway cluster.
-	Trouble string `json:"trouble"`
+	// LastError explains why the responding gateway is currently not a member of the gateway cluster.
+	LastError string `json:"trouble"`
 }
 
 // Gateway is a member of a gateway cluster.
@@ -39,8 +39,8 @@ type Gateway struct {
 	Self bool `json:"self"`
 	// Queues counts the queues that the gateway owns.
 	Queues int `json:"queues"`
-	// Trouble explains why the responding gateway cannot reach this one.
-	Trouble string `json:"trouble"`
+	// LastError explains why the responding gateway cannot reach this one.
+	LastError string `json:"trouble"`
 }
 
 // QueueEntry is one queue of a list.
@@ -60,8 +60,8 @@ type QueueEntry struct {
 	// Home is the name of the gateway that owns the queue, or its first shard. It is empty on a gateway without peers, or if the
 	// owner is unknown.
 	Home string `json:"home"`
-	// Trouble explains why the queue is not served or not counted.
-	Trouble string `json:"trouble"`
+	// LastError explains why the queue is not served or not counted.
+	LastError string `json:"trouble"`
 	// Depth holds the message counts. It is null unless they were requested and the queue could be counted.
 	Depth *QueueDepth `json:"depth"`
 }
@@ -105,8 +105,8 @@ type Queue struct {
 	ShardOwners []string `json:"shard_owners,omitempty"`
 	// State is the queue's state on this gateway: `open` (loaded), `opening` (being loaded) or `closed` (not loaded).
 	State string `json:"state"`
-	// Troubles lists the problems of the whole queue, without those of its partitions. It is never null.
-	Troubles []string `json:"troubles"`
+	// Errors lists the problems of the whole queue, without those of its partitions. It is never null.
+	Errors []string `json:"troubles"`
 	// Attributes holds the queue's attributes, with the defaults but without the computed ones. The `Ydb...`
 	// attributes are the settings that the topic has. If the topic cannot be described, they are the values that
 	// were set on the queue.
@@ -217,8 +217,8 @@ type Partition struct {
 	ServedHere bool `json:"served_here"`
 	// Write holds the partition's write statistics.
 	Write Write `json:"write"`
-	// Trouble explains why no gateway serves the partition.
-	Trouble string `json:"trouble"`
+	// LastError explains why no gateway serves the partition.
+	LastError string `json:"trouble"`
 }
 
 // KeyRange is a partition's range of keys, which are MD5 sums of message group IDs, in lowercase

@@ -90,7 +90,7 @@ func (g *Guard) denial(c *Request, d demand, keyAllowsResource, keyAllowsAll boo
 func (g *Guard) missingRight(d demand) string {
 	q := catalog.Queue{Name: d.name}
 	if d.onTopic() {
-		q, _, _ = g.opts.Catalog.SNS().Look(entry.Topic(d.name))
+		q, _, _ = g.opts.Catalog.SNS().Cached(entry.Topic(d.name))
 	}
 
 	path := topicPath(&q)

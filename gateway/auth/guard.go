@@ -157,7 +157,7 @@ func (g *Guard) decideCached(c *Request, d *demand, keyAllowsResource bool) (all
 func (g *Guard) DeferCatchUp(c *Request, name string) {
 	c.Unseen = ""
 	if g.opts.Policies == ModeDeny && g.applies(c) {
-		if _, known := g.opts.Catalog.Look(name); !known {
+		if _, known := g.opts.Catalog.Cached(name); !known {
 			c.Unseen = name
 		}
 	}
@@ -169,7 +169,7 @@ func (g *Guard) entryFor(c *Request, d *demand) (catalog.Queue, error) {
 		return g.entry(d.name, d.onTopic())
 	}
 
-	q, _ := g.opts.Catalog.Look(d.name)
+	q, _ := g.opts.Catalog.Cached(d.name)
 	q.Name = cmp.Or(q.Name, g.Canonical(d.name))
 	return q, nil
 }
@@ -189,10 +189,10 @@ func (g *Guard) entry(name string, isTopic bool) (catalog.Queue, error) {
 		return q, err
 	}
 	err := queues.Await(ctx)
-	q, known := queues.Look(name)
+	q, known := queues.Cached(name)
 	if err == nil && !known {
 		err = queues.SNS().CatchUp(ctx)
-		q, _ = queues.Look(name)
+		q, _ = queues.Cached(name)
 	}
 	q.Name = cmp.Or(q.Name, g.Canonical(name))
 	return q, err

@@ -98,7 +98,7 @@ func (p *Policies) policyFor(r *policy.Request, q *catalog.Queue) *policy.Policy
 	p.compiled[q.Name] = cached
 	if len(p.compiled) >= p.pruneAt {
 		maps.DeleteFunc(p.compiled, func(name string, _ compiledPolicy) bool {
-			_, _, isTopic := p.opts.Catalog.SNS().Look(name)
+			_, _, isTopic := p.opts.Catalog.SNS().Cached(name)
 			return !isTopic && !p.opts.Catalog.Has(name)
 		})
 		p.pruneAt = 2 * len(p.compiled)

@@ -85,7 +85,7 @@ func (g *Guard) coversOthers(q *catalog.Queue, granted func(*catalog.Queue) bool
 		return true, nil
 	}
 
-	whole, _ := g.opts.Catalog.Look(path)
+	whole, _ := g.opts.Catalog.Cached(path)
 	whole.Name = path
 	if granted(&whole) {
 		return true, nil

@@ -16,7 +16,7 @@ const broadcastTimeout = 200 * time.Millisecond
 func (b *Broker) BroadcastCatalog(ctx context.Context) {
 	if b.Homes.Coordinated() {
 		wait := tracing.Timer{Request: tracing.FromContext(ctx), Start: time.Now()}
-		b.Homes.Tell(ctx, encoded(&forward.Operation{Kind: uint8(opCatalog), View: b.Catalog.Position()}), broadcastTimeout)
+		b.Homes.Broadcast(ctx, encoded(&forward.Operation{Kind: uint8(opCatalog), View: b.Catalog.Position()}), broadcastTimeout)
 		wait.End("peer", "catalog", nil)
 	}
 }

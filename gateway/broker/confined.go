@@ -30,7 +30,7 @@ func (b *Broker) resolveTarget(number uint64, sourceARN string) (consumer.Destin
 	if to, ok := b.Catalog.Target(number, sourceARN); ok {
 		return to, true
 	}
-	q, _ := b.Catalog.Look(b.NameOfARN(sourceARN))
+	q, _ := b.Catalog.Cached(b.NameOfARN(sourceARN))
 	redrive, err := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy])
 	if err != nil || q.ReceiveOnly() || number != consumer.TargetOf(b.NameOfARN(redrive.TargetARN)+currentSources) {
 		return consumer.Destination{}, false

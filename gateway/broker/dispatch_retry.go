@@ -74,7 +74,7 @@ func (b *Broker) dispatchToOwner(ctx context.Context, q *Queue, op *operation) o
 			return a.take(b.perform(ctx, q, a.remaining()))
 		},
 		Encode: func(relayed bool) ([]byte, error) { return a.encode(ctx, relayed) },
-		Answer: func(data []byte) error {
+		Response: func(data []byte) error {
 			o, err := a.decode(data)
 			if err != nil {
 				return err

@@ -93,7 +93,7 @@ func Classify(err error) (class Class, details []any) {
 		return MessageRejected, []any{rejectionReason(err)}
 	case is(codec.ErrMetadataTooLarge):
 		return MetadataTooLarge, nil
-	case is(catalog.ErrRejected) && ydb.SettingsRefused(err):
+	case is(catalog.ErrRejected) && ydb.SettingsRejected(err):
 		return SettingsRejected, []any{rejectionReason(err)}
 	case is(catalog.ErrRejected) && ydb.Missing(err):
 		return PathRejected, []any{rejectionReason(err)}

@@ -115,7 +115,7 @@ func (b *Broker) requirePeriod(ctx context.Context, q *catalog.Queue) error {
 		return fmt.Errorf("%w: %w", catalog.ErrUnavailable, err)
 	}
 
-	now, found := b.Catalog.Look(q.Name)
+	now, found := b.Catalog.Cached(q.Name)
 	switch {
 	case !found || now.Incarnation != q.Incarnation:
 		return consumer.ErrQueueGone

@@ -47,7 +47,7 @@ func wantGolden(t *testing.T, name string, data []byte) {
 // idleCluster is a view of the members that never changes.
 type idleCluster struct{ homes.Cluster }
 
-func (idleCluster) Next() int64              { return 7 }
+func (idleCluster) Version() int64           { return 7 }
 func (idleCluster) Changed() <-chan struct{} { return nil }
 func (idleCluster) Others() []members.Member { return nil }
 
@@ -78,7 +78,7 @@ func goldenExchanges() []exchange {
 		Group: "group", DeduplicationID: "deduplication", SenderID: "sender", TraceHeader: "trace",
 		DeadLetterSource: "source", DeadLetterSubscription: "subscription", DeadLetterReason: "reason",
 		Attributes: []operator.MessageAttribute{{Name: "name", Type: "String", Value: "value", Truncated: true}},
-		Body:       operator.Body{Text: "<text>", Binary: []byte{0xff}, Size: 8, StoredSize: 9, Truncated: true, Encoding: "gzip", Trouble: "trouble"},
+		Body:       operator.Body{Text: "<text>", Binary: []byte{0xff}, Size: 8, StoredSize: 9, Truncated: true, Encoding: "gzip", LastError: "trouble"},
 	}
 	page := &Page{
 		Entries: []PageEntry{{Message: shown, Waiting: 10, Receives: 11}, {}},

@@ -136,6 +136,6 @@ func (b *Broker) handOff(ctx context.Context, w *forward.Operation) error {
 		return fmt.Errorf("invalid queue key %q", w.Queue)
 	}
 	b.Homes.Await(ctx, w.View)
-	b.Consumer.Move(topic, name)
+	b.Consumer.HandOff(topic, name)
 	return nil
 }

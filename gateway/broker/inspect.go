@@ -68,7 +68,7 @@ func (b *Broker) count(ctx context.Context, q *catalog.Queue, spec consumer.Spec
 		}
 	}
 
-	depth, err := b.Consumer.Depth(ctx, b.specForLooking(ctx, q, spec))
+	depth, err := b.Consumer.Depth(ctx, b.specForInspection(ctx, q, spec))
 	return outcome{depth: depth, err: err}
 }
 
@@ -77,7 +77,7 @@ func (b *Broker) hasReachableOwner(key string) bool {
 	if !b.Clustered() || b.Homes.Ready() != nil || b.Homes.Here(key) {
 		return false
 	}
-	return b.Homes.Troubles()[b.Homes.Home(key)] == nil
+	return b.Homes.Errors()[b.Homes.Home(key)] == nil
 }
 
 // LoadedDepth returns a queue's message counts from memory, or false if counting needs the topic server.
@@ -108,7 +108,7 @@ func sumDepths(ctx context.Context, q *catalog.Queue, count func(context.Context
 // Partitions returns the state of a queue's partitions as this gateway sees it, without starting to consume them.
 func (b *Broker) Partitions(ctx context.Context, q *catalog.Queue) consumer.Overview {
 	shards := eachShard(b.QueueOf(q), func(s *Queue) consumer.Overview {
-		return b.Consumer.Overview(ctx, b.specForLooking(ctx, q, s.spec))
+		return b.Consumer.Overview(ctx, b.specForInspection(ctx, q, s.spec))
 	})
 	return mergeOverviews(shards)
 }
@@ -152,7 +152,9 @@ func (b *Broker) AllShardsOpen(q *catalog.Queue) bool {
 }
 
 // InUse reports whether this gateway has a queue loaded or is writing to it.
-func (b *Broker) InUse(q *catalog.Queue) bool { return b.IsOpen(q) || b.Pool.Figures(q.Topic) != nil }
+func (b *Broker) InUse(q *catalog.Queue) bool {
+	return b.IsOpen(q) || b.Pool.Statistics(q.Topic) != nil
+}
 
 // DeadLetterQueues returns the names that the redrive policies of queues and subscriptions target.
 func (b *Broker) DeadLetterQueues() map[string]bool {

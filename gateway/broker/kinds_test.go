@@ -67,8 +67,8 @@ func (remoteCluster) Home(string) (home members.Member, here, ok bool) {
 // idleConns has no Do, so sending a request panics.
 type idleConns struct{ homes.Conns }
 
-func (idleConns) Trouble(string) error { return nil }
-func (idleConns) Keep([]string)        {}
+func (idleConns) LastError(string) error { return nil }
+func (idleConns) Keep([]string)          {}
 
 // These retries end before they reach the consumer, which the broker here does not have.
 func TestRetriesInDoubt(t *testing.T) {

@@ -53,12 +53,12 @@ func (b *Broker) withFirstPeriod(ctx context.Context, q *Queue, op *operation) (
 	return now.Shards()[q.spec.Shard], nil
 }
 
-// specForLooking returns the settings with which to count or search a queue's messages.
+// specForInspection returns the settings with which to count or search a queue's messages.
 //
 // They differ from the stored settings in one case: the queue has never been used, and YDB has denied permission to
 // raise its MessageRetentionPeriod to the configured value. Such a queue expires nothing until the change succeeds, so
 // counts and searches use the configured value.
-func (b *Broker) specForLooking(ctx context.Context, q *catalog.Queue, spec consumer.Spec) consumer.Spec {
+func (b *Broker) specForInspection(ctx context.Context, q *catalog.Queue, spec consumer.Spec) consumer.Spec {
 	if !spec.MayBeForeign || b.opts.DeniedPeriod == nil {
 		return spec
 	}

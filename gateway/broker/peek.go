@@ -74,7 +74,7 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 		return nil, fmt.Errorf("%w: %w", consumer.ErrUnavailable, err)
 	}
 
-	spec := b.specForLooking(ctx, &q.Queue, q.spec)
+	spec := b.specForInspection(ctx, &q.Queue, q.spec)
 	request := consumer.PeekRequest{
 		From: consumer.Position{Partition: p.Partition, Offset: p.Offset}, OnePartition: p.OnePartition,
 		State: lease.State(p.State), Group: p.Group, Blocking: p.Blocking, Max: p.Max,
@@ -162,7 +162,7 @@ func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) 
 
 // deadLetterReason infers why a message has left its source queue. The stored message does not include the reason.
 func (b *Broker) deadLetterReason(source string, receives int) string {
-	q, _ := b.Catalog.Look(source)
+	q, _ := b.Catalog.Cached(source)
 	policy, err := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy])
 	switch {
 	case receives == 0:
@@ -194,9 +194,9 @@ func plainBody(decoder *codec.Decoder, m *codec.Message) (data []byte, out opera
 			data = plain
 			cost = len(plain)
 		case errors.Is(err, codec.ErrUnknownEncoding):
-			out.Trouble = fmt.Sprintf("the gateway cannot decompress the encoding %q", m.BodyEncoding)
+			out.LastError = fmt.Sprintf("the gateway cannot decompress the encoding %q", m.BodyEncoding)
 		default:
-			out.Trouble = err.Error()
+			out.LastError = err.Error()
 			cost = peekDecodedBytes
 		}
 	}

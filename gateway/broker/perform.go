@@ -106,12 +106,12 @@ func (b *Broker) runCounts(ctx context.Context, q *Queue, op operation) outcome 
 		return outcome{depth: consumer.Depth{Counts: counts}, err: err}
 	}
 
-	counts, err := b.Consumer.CountsAt(ctx, b.specForLooking(ctx, &q.Queue, q.spec), consumerOffsets(q, op.offsets))
+	counts, err := b.Consumer.CountsAt(ctx, b.specForInspection(ctx, &q.Queue, q.spec), consumerOffsets(q, op.offsets))
 	return outcome{depth: consumer.Depth{Counts: counts}, err: err}
 }
 
 func (b *Broker) runDepth(ctx context.Context, q *Queue, _ operation) outcome {
-	depth, err := b.Consumer.Depth(ctx, b.specForLooking(ctx, &q.Queue, q.spec))
+	depth, err := b.Consumer.Depth(ctx, b.specForInspection(ctx, &q.Queue, q.spec))
 	o := outcome{depth: depth, writes: new(b.OwnWrites(&q.Queue)), err: err}
 
 	if at, byMessageRate := b.lastThrottledHere(q.Topic); !at.IsZero() {

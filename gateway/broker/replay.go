@@ -81,7 +81,7 @@ func (c *Copier) Copy(ctx context.Context, entries []PageEntry) (int, error) {
 		}
 	}
 	err := c.lanes.Write(ctx, list)
-	rejection, rejected := errors.AsType[*partition.RefusedError](err)
+	rejection, rejected := errors.AsType[*partition.RejectedError](err)
 	if err != nil && !rejected {
 		c.tried = true
 		return 0, err

@@ -159,9 +159,9 @@ func mergeOverviews(shards []consumer.Overview) consumer.Overview {
 		all.Counts.InFlight += s.Counts.InFlight
 		all.Counts.Delayed += s.Counts.Delayed
 		all.Partitions = append(all.Partitions, s.Partitions...)
-		for _, err := range s.Troubles {
-			if !slices.ContainsFunc(all.Troubles, func(known error) bool { return known.Error() == err.Error() }) {
-				all.Troubles = append(all.Troubles, err)
+		for _, err := range s.Errors {
+			if !slices.ContainsFunc(all.Errors, func(known error) bool { return known.Error() == err.Error() }) {
+				all.Errors = append(all.Errors, err)
 			}
 		}
 	}

@@ -75,7 +75,7 @@ func (b *Broker) sessionsWith(ctx context.Context, added string) (sessions int64
 
 	described := make(map[uint64]int64) // rebuilt, so that deleted topics drop out
 	for topic := range loaded {
-		q, _, _ := b.Catalog.SNS().Look(entry.Topic(topic))
+		q, _, _ := b.Catalog.SNS().Cached(entry.Topic(topic))
 		partitions := max(1, api.QueueInt(q.Attributes, api.AttrMinActivePartitions))
 		if q.Attributes[sns.AttrYdbTopic] != "" {
 			described[q.Incarnation] = b.describedPartitions(ctx, &q)

@@ -15,7 +15,7 @@ func TrafficKey(q *catalog.Queue) traffic.Key {
 
 // inCatalog reports whether a queue still exists. It reads only memory.
 func (b *Broker) inCatalog(key traffic.Key) bool {
-	q, found := b.Catalog.Look(key.Name)
+	q, found := b.Catalog.Cached(key.Name)
 	return found && q.Incarnation == key.Incarnation
 }
 

@@ -202,7 +202,7 @@ func TestSettingsOfAnEarlierVersionAreAdopted(t *testing.T) {
 		if s.logEnd() != end {
 			t.Errorf("the log has grown from %d to %d records", end, s.logEnd())
 		}
-		if got, _ := s.admitted("team@" + consumer).Look("orders"); !cmp.Equal(got, want) {
+		if got, _ := s.admitted("team@" + consumer).Cached("orders"); !cmp.Equal(got, want) {
 			t.Error(cmp.Diff(want, got))
 		}
 		s.rejected(s.deploy("team@sqsgate"), "consumer", "belongs to a deployment")
@@ -260,7 +260,7 @@ func TestChangedSettingsRenameQueues(t *testing.T) {
 			}
 			for i, q := range before {
 				q.Name = want[i]
-				if got, _ := d.Look(q.Name); !cmp.Equal(got, q) {
+				if got, _ := d.Cached(q.Name); !cmp.Equal(got, q) {
 					t.Error(cmp.Diff(q, got))
 				}
 			}

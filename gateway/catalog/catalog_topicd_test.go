@@ -60,7 +60,7 @@ func newServerWith(t testing.TB, change func(*topicd.Options)) *server {
 func (s *server) gateway(change func(*catalog.Options)) (c *catalog.Catalog, stop func()) {
 	s.t.Helper()
 	o := catalog.Options{
-		Topics: s.topics, Scheme: s.scheme, LookAgain: 20 * time.Millisecond, RefreshInterval: time.Hour,
+		Topics: s.topics, Scheme: s.scheme, RecheckInterval: 20 * time.Millisecond, RefreshInterval: time.Hour,
 		Logger: slog.New(slog.NewTextHandler(s.t.Output(), nil)),
 	}
 	if change != nil {

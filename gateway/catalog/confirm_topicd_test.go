@@ -184,7 +184,7 @@ func TestLongStalenessDoesNotRaiseRetention(t *testing.T) {
 		testcheck.Must(s.t, err)
 		release := s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 			if p.Method == "DescribeTopic" && p.Path == q.Topic {
-				return topicd.Fault{Answer: resp}
+				return topicd.Fault{Response: resp}
 			}
 			return topicd.Fault{}
 		})

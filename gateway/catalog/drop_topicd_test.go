@@ -40,7 +40,7 @@ func (s *server) currentDescription(topic string) topicd.Fault {
 	s.t.Helper()
 	resp, err := s.topics.DescribeTopic(s.ctx(), &Ydb_Topic.DescribeTopicRequest{Path: topic})
 	testcheck.Must(s.t, err)
-	return topicd.Fault{Answer: resp}
+	return topicd.Fault{Response: resp}
 }
 
 // wantNewTopic creates the deleted queue again, and checks that it does not get its former topic.
@@ -209,7 +209,7 @@ func TestRollbackKeepsATopicThatAnotherProgramHasJustCreated(t *testing.T) {
 		c, _ := s.gateway(nil)
 		s.beforeCreate("/local/q", func() topicd.Fault {
 			s.createTopic("/local/q")
-			return topicd.Fault{Answer: &Ydb_Topic.CreateTopicResponse{Operation: &Ydb_Operations.Operation{Ready: true, Status: Ydb.StatusIds_SUCCESS}}}
+			return topicd.Fault{Response: &Ydb_Topic.CreateTopicResponse{Operation: &Ydb_Operations.Operation{Ready: true, Status: Ydb.StatusIds_SUCCESS}}}
 		})
 		// The server adds the consumer without its availability period, and rejects a longer retention.
 		s.control.Intercept(func(p topicd.Passing) topicd.Fault {

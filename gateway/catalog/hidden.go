@@ -57,9 +57,9 @@ func (v *verifier) hiddenTopic(name string) string {
 	return v.hidden[name]
 }
 
-// Troubles returns a *HiddenError for each queue whose topic the gateway has no permission to describe, joined into
+// Errors returns a *HiddenError for each queue whose topic the gateway has no permission to describe, joined into
 // one error, or nil if there is none.
-func (c *Catalog) Troubles() error {
+func (c *Catalog) Errors() error {
 	hidden := c.verifier.hiddenTopics()
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(hidden)) {

@@ -8,9 +8,9 @@ import (
 // errUnbound means that the queue is in the catalog log, but the log does not yet record that its topic exists.
 var errUnbound = errors.New("the queue's topic has not been created yet")
 
-// Trouble returns the reason why this gateway cannot serve the queue with this canonical name, or
+// LastError returns the reason why this gateway cannot serve the queue with this canonical name, or
 // nil if the catalog knows of none. The error may be a *HiddenError.
-func (c *Catalog) Trouble(name string) error {
+func (c *Catalog) LastError(name string) error {
 	if topic := c.verifier.hiddenTopic(name); topic != "" {
 		return &HiddenError{Queue: name, Topic: topic}
 	}

@@ -33,7 +33,7 @@ func TestLevelIsRecordedForGood(t *testing.T) {
 
 		from := catalog.Deployment{Consumer: consumer}
 		c, _ := s.gateway(func(o *catalog.Options) { o.Consumer, o.ChangeFrom = "other", &from })
-		if now, ok := c.Look("q@" + consumer); c.RecordedLevel() != format.Latest || !ok || now.Incarnation != q.Incarnation {
+		if now, ok := c.Cached("q@" + consumer); c.RecordedLevel() != format.Latest || !ok || now.Incarnation != q.Incarnation {
 			t.Errorf("after a snapshot and a change of settings: level %d, queue %+v", c.RecordedLevel(), now)
 		}
 	})

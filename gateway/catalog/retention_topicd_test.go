@@ -318,7 +318,7 @@ func TestLongerRetentionSucceedsOnlyIfTheTopicProvidesIt(t *testing.T) {
 			return f
 		})
 		_, err := c.SetAttributes(s.ctx(), "q", attributes{unread: "1209600"})
-		if now, _ := c.Look("q"); err == nil || now.Attributes[unread] != "432000" {
+		if now, _ := c.Cached("q"); err == nil || now.Attributes[unread] != "432000" {
 			t.Errorf("a change that the topic has not taken returned %v, and left %v", err, now.Attributes)
 		}
 	}, topicd.Profile251)

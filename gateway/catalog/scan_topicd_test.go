@@ -113,7 +113,7 @@ func (s *server) showShared() {
 		if err != nil {
 			s.t.Error(err)
 		}
-		return topicd.Fault{Answer: &Ydb_Topic.DescribeTopicResponse{
+		return topicd.Fault{Response: &Ydb_Topic.DescribeTopicResponse{
 			Operation: &Ydb_Operations.Operation{Ready: true, Status: Ydb.StatusIds_SUCCESS, Result: packed},
 		}}
 	})

@@ -84,9 +84,9 @@ func (r *resolver) resolveSNS(ctx context.Context, name string) (replica.Entry, 
 	}
 }
 
-// Look returns a fully created SNS topic or subscription from memory. For a subscription, start holds its first offset
+// Cached returns a fully created SNS topic or subscription from memory. For a subscription, start holds its first offset
 // in each partition, and must not be modified.
-func (s SNS) Look(name string) (q Queue, start map[int64]int64, ok bool) {
+func (s SNS) Cached(name string) (q Queue, start map[int64]int64, ok bool) {
 	e, ok := s.log.Entry(name)
 	if !ok || !e.Bound || e.SNS == nil {
 		return Queue{}, nil, false

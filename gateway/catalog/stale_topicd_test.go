@@ -400,7 +400,7 @@ func TestRollbackSparesACompletedEntry(t *testing.T) {
 		})
 		_, _, err := b.Create(s.ctx(), catalog.CreateRequest{Name: "q", Attributes: attributes{"DelaySeconds": "3"}})
 		request.Wait()
-		if now, ok := a.Look("q"); err != nil || !ok || now.Incarnation != q.Incarnation {
+		if now, ok := a.Cached("q"); err != nil || !ok || now.Incarnation != q.Incarnation {
 			t.Errorf("Create: %v; the queue is %+v, and was %+v", err, now, q)
 		}
 	})
@@ -417,7 +417,7 @@ func TestStaleDescriptionDeletesNothing(t *testing.T) {
 		testcheck.Must(s.t, c.SNS().Delete(s.ctx(), name))
 		testcheck.Sleep(time.Second)
 		s.createWith(c, name, nil)
-		s.once("DescribeTopic", path, topicd.Fault{Answer: previous})
+		s.once("DescribeTopic", path, topicd.Fault{Response: previous})
 		if err := c.SNS().Check(s.ctx(), name); !errors.Is(err, catalog.ErrNotFound) {
 			t.Errorf("with the stale description: %v", err)
 		}
@@ -437,7 +437,7 @@ func TestSessionThatWithholdsAReportedChangeIsReplaced(t *testing.T) {
 		defer cancel()
 		b.AwaitPosition(ctx, a.Position())
 		testcheck.Sleep(4 * time.Second)
-		if q, _ := b.Look("q"); q.Attributes[unread] != "3600" {
+		if q, _ := b.Cached("q"); q.Attributes[unread] != "3600" {
 			t.Errorf("the attributes are still %v", q.Attributes)
 		}
 	})

@@ -33,7 +33,7 @@ func (e *TopicLimitError) Unwrap() error { return e.Err }
 // explainRejection returns a *TopicLimitError if err rejects a request for the topic of e whose retention
 // period or write speed exceeds YDB's limit, and otherwise err. A value that was not requested is 0.
 func explainRejection(err error, e *replica.Entry, retention time.Duration, writeSpeed int64) error {
-	if !ydb.SettingsRefused(err) {
+	if !ydb.SettingsRejected(err) {
 		return err
 	}
 	var reasons []string

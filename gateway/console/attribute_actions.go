@@ -93,7 +93,7 @@ func (c *Console) confirmExpiry(r *http.Request, form input, q *admin.Queue, per
 
 	ctx, cancel := context.WithTimeout(r.Context(), expiryCountTime)
 	defer cancel()
-	entry, _ := c.opts.Catalog.Look(q.Name) // A deleted queue has no messages to count.
+	entry, _ := c.opts.Catalog.Cached(q.Name) // A deleted queue has no messages to count.
 	var expiring int64
 	w := &admin.Walk{Query: admin.MessageQuery{BodyLimit: 1}}
 	for page, err := range admin.Pages(w, c.messagesOf(ctx, r)) {

@@ -133,7 +133,7 @@ func TestAChartCoversAnHour(t *testing.T) {
 			t.Errorf("%d points after %d calls to the server, want 361 without calls", len(points), queues.serverCalls.Load())
 		}
 		s.add(key, consumer.Depth{}, errors.New("away"))
-		if got := s.stats(key); got != (queueStats{Trouble: "away"}) {
+		if got := s.stats(key); got != (queueStats{LastError: "away"}) {
 			t.Errorf("the statistics after a failed count are %+v", got)
 		}
 	})

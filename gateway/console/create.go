@@ -45,7 +45,7 @@ func (c *Console) createQueue(r *http.Request, form input) (string, error) {
 	if api.CheckNewName(q.name, q.fifo) != nil {
 		form.reject("name", "Use 1 to 80 letters, digits, hyphens and underscores, or the form directory/topic@consumer.")
 	}
-	if _, exists := c.opts.Catalog.Look(q.name); exists { // CreateQueue is idempotent, and would not report that the queue exists.
+	if _, exists := c.opts.Catalog.Cached(q.name); exists { // CreateQueue is idempotent, and would not report that the queue exists.
 		form.reject("name", "A queue named %s exists already.", q.name)
 	}
 	attributes := c.newAttributes(r, form, q.fifo)

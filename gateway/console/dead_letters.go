@@ -60,7 +60,7 @@ func (c *Console) deadLettersView(ctx context.Context, r *http.Request, p *page)
 	p.template = "dead-letters"
 	p.Tab = "dead-letters"
 	d := deadLetters{Tasks: c.opts.Catalog.MoveTasks(p.Queue.Name)}
-	target, _ := c.opts.Catalog.Look(p.Queue.DeadLetter.Target)
+	target, _ := c.opts.Catalog.Cached(p.Queue.DeadLetter.Target)
 	d.OwnTopic = target.Topic == p.Queue.Topic
 	d.Republished = topics.SubscribersIn(c.opts.Catalog).Republishes(p.Queue.DeadLetter.Target, p.Queue.Name)
 	d.IsTarget = len(p.Queue.DeadLetter.Sources)+len(p.Queue.DeadLetter.Subscriptions)+len(d.Tasks) > 0

@@ -14,8 +14,8 @@ import (
 const checkTimeout = time.Second
 
 type check struct {
-	Name    string
-	Trouble string // "" if it passed
+	Name      string
+	LastError string // "" if it passed
 }
 
 // Meaning returns what the check requires.
@@ -36,7 +36,7 @@ func (c *Console) runChecks(ctx context.Context) (checks []check) {
 	for _, name := range slices.Sorted(maps.Keys(c.opts.Checks)) {
 		result := check{Name: name}
 		if err := c.opts.Checks[name](ctx); err != nil {
-			result.Trouble = err.Error()
+			result.LastError = err.Error()
 		}
 		checks = append(checks, result)
 	}
@@ -45,7 +45,7 @@ func (c *Console) runChecks(ctx context.Context) (checks []check) {
 
 // Failing returns the first readiness check that fails, or nil.
 func (p *page) Failing() *check {
-	if i := slices.IndexFunc(p.Checks, func(c check) bool { return c.Trouble != "" }); i >= 0 {
+	if i := slices.IndexFunc(p.Checks, func(c check) bool { return c.LastError != "" }); i >= 0 {
 		return &p.Checks[i]
 	}
 	return nil
@@ -71,7 +71,7 @@ func (c *Console) healthView(ctx context.Context, r *http.Request, p *page) (err
 	ctx, cancel := context.WithTimeout(ctx, catalogWait)
 	defer cancel()
 	if h.Gateways, err = c.opts.Gateway.Gateways(ctx); err != nil { // Show the page anyway: the readiness checks matter most during a failure.
-		h.Gateways = &admin.GatewayList{Several: true, Trouble: err.Error()}
+		h.Gateways = &admin.GatewayList{ClusterMode: true, LastError: err.Error()}
 	}
 	p.Data = h
 	return nil

@@ -74,7 +74,7 @@ type queueStats struct {
 	Visible, InFlight, Delayed int64
 	Oldest                     float64 // seconds
 	rates
-	Trouble string // why the latest count failed
+	LastError string // why the latest count failed
 }
 
 // queueKey distinguishes a queue from an earlier one of the same name.
@@ -153,14 +153,14 @@ func (h *history) add(key queueKey, d consumer.Depth, err error) {
 	defer h.mu.Unlock()
 	r := h.record(key)
 	if err != nil {
-		r.queueStats = queueStats{Trouble: err.Error()}
+		r.queueStats = queueStats{LastError: err.Error()}
 		return
 	}
 	s := sampleOf(d, h.serverTime())
 	r.growth.fill(&s)
 	r.latest = s
 	r.Counted = true
-	r.Trouble = ""
+	r.LastError = ""
 	r.Visible = d.Visible
 	r.InFlight = d.InFlight
 	r.Delayed = d.Delayed

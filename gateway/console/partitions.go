@@ -40,7 +40,7 @@ func (r partitionRow) Speed() int64 { return int64(r.Write.BytesPerSecond) }
 func (c *Console) partitionsView(_ context.Context, r *http.Request, p *page) error {
 	p.template = "partitions"
 	p.Tab = "partitions"
-	q, found := c.opts.Catalog.Look(p.Queue.Name)
+	q, found := c.opts.Catalog.Cached(p.Queue.Name)
 	if !found {
 		return admin.ErrNoQueue
 	}
@@ -52,7 +52,7 @@ func (c *Console) partitionsView(_ context.Context, r *http.Request, p *page) er
 			layout.Active++
 		}
 	}
-	if len(p.Queue.Troubles) == 0 { // Otherwise the partitions of a shard may be missing.
+	if len(p.Queue.Errors) == 0 { // Otherwise the partitions of a shard may be missing.
 		c.sampler.addLayout(keyOfQueue(&q), layout)
 	}
 

@@ -62,7 +62,7 @@ func (c *Console) ofQueue(show view) view {
 			return moved(queuePath(p.Queue.Name))
 		}
 		p.Title = p.Queue.Name
-		q, _ := c.opts.Catalog.Look(p.Queue.Name)
+		q, _ := c.opts.Catalog.Cached(p.Queue.Name)
 		p.ReceiveOnly = receiveOnly(&q)
 		if !c.opts.ReadOnly && !isLiveUpdate(r) { // Only then does the page have the delete dialog.
 			p.Doubt = c.doubtAbout(ctx, &q)
@@ -146,7 +146,7 @@ func (o queueOverview) HasFixedGroups() bool {
 func (c *Console) queueView(_ context.Context, r *http.Request, p *page) error {
 	p.template = "queue"
 	p.Tab = "overview"
-	q, found := c.opts.Catalog.Look(p.Queue.Name)
+	q, found := c.opts.Catalog.Cached(p.Queue.Name)
 	if !found {
 		return admin.ErrNoQueue
 	}

@@ -129,8 +129,8 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 			DeadLetterQueue: c.opts.Gateway.NameOfARN(policy.TargetARN), IsDeadLetter: isTarget[q.Name],
 			retention: c.opts.Catalog.KnownRetention(q),
 		}
-		if err := c.opts.Catalog.Trouble(q.Name); err != nil {
-			row.Trouble = err.Error()
+		if err := c.opts.Catalog.LastError(q.Name); err != nil {
+			row.LastError = err.Error()
 		}
 		row.TargetExists = c.opts.Catalog.Has(row.DeadLetterQueue)
 		list.Rows = append(list.Rows, row)

@@ -25,7 +25,7 @@ func NewDiagnoser(opts Options, c *Console) *Diagnoser {
 // Throttling returns why a queue is throttled and what to do, or "" if it is not throttled or its topic cannot be
 // described. It calls the topic server only for a queue that the description shows to be throttled.
 func (d *Diagnoser) Throttling(ctx context.Context, described *admin.Queue) string {
-	q, found := d.opts.Catalog.Look(described.Name)
+	q, found := d.opts.Catalog.Cached(described.Name)
 	if !found || !scalingAt(&d.opts, d.history, &q, loadOf(described)).Throttled() {
 		return ""
 	}

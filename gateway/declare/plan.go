@@ -89,7 +89,7 @@ func redriveConflict(c *catalog.Catalog, policies *auth.Policies, all []Queue, d
 	names := policies.Names()
 	value := d.Attributes[api.AttrRedrivePolicy]
 	redrive, _ := api.ParseRedrive(value) // Check has validated the policy.
-	target, exists := c.Look(names.NameOfARN(redrive.TargetARN))
+	target, exists := c.Cached(names.NameOfARN(redrive.TargetARN))
 	if !exists {
 		return nil
 	}
@@ -108,7 +108,7 @@ func redriveConflict(c *catalog.Catalog, policies *auth.Policies, all []Queue, d
 		return names.NameOfARN(arn) == source.Name && policies.ForeignARN(nil, arn) == ""
 	})
 	if !admitted && !allowDeclared {
-		return api.RedriveRefused(redrive)
+		return api.RedriveRejected(redrive)
 	}
 	return nil
 }

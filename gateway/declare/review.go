@@ -49,7 +49,7 @@ type review struct {
 func (r *review) plans(ctx context.Context) (plans []*updatePlan) {
 	c := r.catalog
 	for _, d := range r.queues {
-		stored, exists := c.Look(d.Name)
+		stored, exists := c.Cached(d.Name)
 		if exists {
 			plans = append(plans, planQueue(ctx, c, &d, stored))
 		} else {
@@ -59,7 +59,7 @@ func (r *review) plans(ctx context.Context) (plans []*updatePlan) {
 	}
 
 	for _, t := range r.topics {
-		if stored, _, exists := c.SNS().Look(entry.Topic(t.Name)); exists {
+		if stored, _, exists := c.SNS().Cached(entry.Topic(t.Name)); exists {
 			plans = append(plans, planTopic(ctx, c, &t, stored))
 		}
 
@@ -134,7 +134,7 @@ func inheritedScopeWarning(entryName string) string {
 // unwritable returns why the named queue cannot be written to (see broker.Unwritable), or "" if it
 // is writable or unknown.
 func (r *review) unwritable(ctx context.Context, queue string) string {
-	stored, known := r.catalog.Look(queue)
+	stored, known := r.catalog.Cached(queue)
 	if !known && strings.Contains(queue, "/") {
 		stored.Changefeed, _ = r.catalog.IsChangefeed(ctx, queue) // After a failure, the warning is merely omitted.
 	}
@@ -146,7 +146,7 @@ func (r *review) unwritable(ctx context.Context, queue string) string {
 func (r *review) asDeclared(queue string) (_ catalog.Queue, known bool) {
 	var stored catalog.Queue
 	if r.catalog != nil {
-		stored, known = r.catalog.Look(queue)
+		stored, known = r.catalog.Cached(queue)
 	}
 	text := stored.Attributes[api.AttrPolicy]
 	tags := map[string]string{}

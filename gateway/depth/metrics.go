@@ -276,7 +276,7 @@ func (m *Metrics) refresh(ctx context.Context, queues []*catalog.Queue) {
 
 // refreshQueue counts the messages of one queue. If the count keeps failing, only the first failure returns an error.
 func (m *Metrics) refreshQueue(ctx context.Context, key depthKey) error {
-	q, found := m.broker.Catalog.Look(key.name)
+	q, found := m.broker.Catalog.Cached(key.name)
 	if !found || q.Incarnation != key.incarnation {
 		return nil
 	}

@@ -112,7 +112,7 @@ type Body struct {
 	Truncated bool `json:"truncated"`
 	// Encoding is the `BodyEncoding` that a receiver gets without `YdbDecodeBodies`, or empty.
 	Encoding string `json:"encoding"`
-	// Trouble explains why the body is shown and searched as stored: it is corrupt, has an unknown codec, or decompresses
+	// LastError explains why the body is shown and searched as stored: it is corrupt, has an unknown codec, or decompresses
 	// beyond 8 MiB.
-	Trouble string `json:"trouble"`
+	LastError string `json:"trouble"`
 }

@@ -18,7 +18,7 @@ const describedConsumers = 20
 
 type topicConsumer struct {
 	broker.TopicConsumer
-	consumerFigures
+	consumerStatistics
 }
 
 // inspectConsumers returns the consumers of a queue's topic, or nil after an error. Overview.inspect reports such errors.
@@ -38,7 +38,7 @@ func (o *Overview) inspectConsumers(ctx context.Context, q *catalog.Queue) []top
 		c := &consumers[i]
 		c.TopicConsumer = listed[i]
 		if i < describedConsumers {
-			describing.Go(func() { c.consumerFigures = o.figuresOf(ctx, q, &listed[i]) })
+			describing.Go(func() { c.consumerStatistics = o.statisticsOf(ctx, q, &listed[i]) })
 		}
 	}
 	describing.Wait()
@@ -57,16 +57,16 @@ func rank(q *catalog.Queue, c *broker.TopicConsumer) int {
 	return 2
 }
 
-// figuresOf returns the statistics of a YDB consumer, from the cache if possible.
-func (o *Overview) figuresOf(ctx context.Context, q *catalog.Queue, c *broker.TopicConsumer) consumerFigures {
+// statisticsOf returns the statistics of a YDB consumer, from the cache if possible.
+func (o *Overview) statisticsOf(ctx context.Context, q *catalog.Queue, c *broker.TopicConsumer) consumerStatistics {
 	key := consumerKey{topic: q.Topic, topicCreated: q.TopicCreated, consumer: c.Name}
 	if c.Entry != nil {
 		key.incarnation = c.Entry.Incarnation
 	}
-	return o.figures.get(ctx, key, func() consumerFigures { return o.describeConsumer(ctx, q, c) })
+	return o.figures.get(ctx, key, func() consumerStatistics { return o.describeConsumer(ctx, q, c) })
 }
 
-func (o *Overview) describeConsumer(ctx context.Context, q *catalog.Queue, c *broker.TopicConsumer) (figures consumerFigures) {
+func (o *Overview) describeConsumer(ctx context.Context, q *catalog.Queue, c *broker.TopicConsumer) (figures consumerStatistics) {
 	var checking sync.WaitGroup
 	if c.Entry != nil {
 		checking.Go(func() { figures.onlyFound = o.broker.Catalog.OnlyFound(ctx, c.Entry) })

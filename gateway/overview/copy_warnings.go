@@ -49,7 +49,7 @@ func (o *Overview) CopyWarnings(ctx context.Context, name string, c operator.Cop
 	found := make([][]string, min(len(names), operator.MaxOrigins))
 	var describing sync.WaitGroup
 	for i := range found {
-		to, exists := o.broker.Catalog.Look(names[i])
+		to, exists := o.broker.Catalog.Cached(names[i])
 		if exists && check(q, to.Name) == nil { // An invalid destination gets no messages, and so needs no warning.
 			describing.Go(func() { found[i] = o.warnOfOthers(ctx, &to, origins[to.Name], mixed) })
 		}
@@ -130,7 +130,7 @@ func (o *Overview) addFirstPage(ctx context.Context, q *broker.Queue, origins op
 // retention periods and the age of the source's topic. If that topic was recreated, older dead letters may exist. They
 // are at the head of q, where addFirstPage finds them.
 func (o *Overview) earliestDeadLetter(q *broker.Queue, source string) int64 {
-	from, _ := o.broker.Catalog.Look(source)
+	from, _ := o.broker.Catalog.Cached(source)
 	earliest := o.expiredUpTo(q)
 	if q.FIFO { // In a FIFO queue, dead-lettering restarts a message's retention period.
 		earliest -= 1000 * api.QueueInt(from.Attributes, api.AttrRetention)

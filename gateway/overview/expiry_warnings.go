@@ -31,7 +31,7 @@ func (o *Overview) expiryWarnings(q *catalog.Queue, shown *admin.Queue) (warning
 // standardDeadLetterQueue returns the named dead-letter queue of a standard queue, or nil if no messages are moved
 // there. It also returns nil for a FIFO queue, whose dead letters begin a new retention period.
 func (o *Overview) standardDeadLetterQueue(q *catalog.Queue, name string) *catalog.Queue {
-	target, found := o.broker.Catalog.Look(name)
+	target, found := o.broker.Catalog.Cached(name)
 	if !found || q.FIFO || o.broker.RedriveObstacleOf(q) != broker.NoObstacle {
 		return nil
 	}

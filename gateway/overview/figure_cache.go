@@ -9,15 +9,15 @@ import (
 )
 
 const (
-	// figuresAge is how long the statistics of a consumer are reused, even if fetching them failed.
-	figuresAge = 10 * time.Second
-	// maxFigures limits how many consumers have their statistics cached.
-	maxFigures = 4096
+	// statisticsAge is how long the statistics of a consumer are reused, even if fetching them failed.
+	statisticsAge = 10 * time.Second
+	// maxStatistics limits how many consumers have their statistics cached.
+	maxStatistics = 4096
 )
 
-// consumerFigures holds the statistics of a YDB consumer that need extra describe calls. The zero value
+// consumerStatistics holds the statistics of a YDB consumer that need extra describe calls. The zero value
 // means that they are unknown.
-type consumerFigures struct {
+type consumerStatistics struct {
 	uncommitted           *int64
 	removed, maybeRemoved int64 // as in catalog.Lag
 	hasSession            bool
@@ -33,27 +33,27 @@ type consumerKey struct {
 // ready for use.
 type figureCache struct {
 	mu      sync.Mutex
-	entries map[consumerKey]*cachedFigures
+	entries map[consumerKey]*cachedStatistics
 }
 
-type cachedFigures struct {
+type cachedStatistics struct {
 	began   time.Time
 	done    chan struct{}
-	figures consumerFigures // valid once done is closed
+	figures consumerStatistics // valid once done is closed
 }
 
-func (e *cachedFigures) expired() bool { return time.Since(e.began) >= figuresAge }
+func (e *cachedStatistics) expired() bool { return time.Since(e.began) >= statisticsAge }
 
 // get returns a consumer's cached statistics, or fetches them with the callback. Concurrent callers share one fetch.
 // The callback must return when ctx ends.
-func (c *figureCache) get(ctx context.Context, key consumerKey, describe func() consumerFigures) consumerFigures {
+func (c *figureCache) get(ctx context.Context, key consumerKey, describe func() consumerStatistics) consumerStatistics {
 	entry, isNew := c.entry(key)
 	if !isNew {
 		select {
 		case <-entry.done:
 			return entry.figures
 		case <-ctx.Done():
-			return consumerFigures{}
+			return consumerStatistics{}
 		}
 	}
 
@@ -66,7 +66,7 @@ func (c *figureCache) get(ctx context.Context, key consumerKey, describe func() 
 }
 
 // entry returns the current entry of a consumer, or a new one that the caller must complete.
-func (c *figureCache) entry(key consumerKey) (entry *cachedFigures, isNew bool) {
+func (c *figureCache) entry(key consumerKey) (entry *cachedStatistics, isNew bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -75,12 +75,12 @@ func (c *figureCache) entry(key consumerKey) (entry *cachedFigures, isNew bool) 
 	}
 
 	if c.entries == nil {
-		c.entries = make(map[consumerKey]*cachedFigures)
+		c.entries = make(map[consumerKey]*cachedStatistics)
 	}
-	maps.DeleteFunc(c.entries, func(_ consumerKey, e *cachedFigures) bool { return e.expired() })
+	maps.DeleteFunc(c.entries, func(_ consumerKey, e *cachedStatistics) bool { return e.expired() })
 
-	entry = &cachedFigures{began: time.Now(), done: make(chan struct{})}
-	if len(c.entries) < maxFigures {
+	entry = &cachedStatistics{began: time.Now(), done: make(chan struct{})}
+	if len(c.entries) < maxStatistics {
 		c.entries[key] = entry
 	}
 	return entry, true

@@ -72,7 +72,7 @@ func (o *Overview) List(ctx context.Context, prefix, after string, limit int) (l
 	for _, q := range c.Entries(prefix, after, limit) {
 		list = append(list, admin.QueueEntry{
 			Name: q.Name, FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer, Created: q.Created,
-			Home: o.broker.Owner(&q), Open: o.broker.IsOpen(&q), Trouble: text(c.Trouble(q.Name)),
+			Home: o.broker.Owner(&q), Open: o.broker.IsOpen(&q), LastError: text(c.LastError(q.Name)),
 		})
 	}
 	return list, problem, nil
@@ -93,7 +93,7 @@ func (o *Overview) describe(ctx context.Context, name string, withConsumers bool
 	if err := o.broker.Catalog.Await(ctx); err != nil {
 		return nil, errors.Join(admin.ErrNotReady, err)
 	}
-	q, found := o.broker.Catalog.Look(name)
+	q, found := o.broker.Catalog.Cached(name)
 	if !found {
 		return nil, admin.ErrNoQueue
 	}
@@ -114,7 +114,7 @@ func (o *Overview) describe(ctx context.Context, name string, withConsumers bool
 		Name: q.Name, ARN: o.broker.ARN(q.Name), FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer,
 		Created: q.Created, Modified: max(q.Created, q.Modified),
 		Home: o.broker.Owner(&q), ShardOwners: o.broker.ShardOwners(&q),
-		State: state(&seen), Troubles: []string{}, Warnings: append([]string{}, o.opts.Warnings(&q)...),
+		State: state(&seen), Errors: []string{}, Warnings: append([]string{}, o.opts.Warnings(&q)...),
 		Attributes: shownAttributes(&q), Tags: map[string]string{},
 		Counts: admin.QueueCounts{
 			Waiting: seen.Counts.Visible, InFlight: seen.Counts.InFlight, Delayed: seen.Counts.Delayed, Complete: seen.Complete,
@@ -135,9 +135,9 @@ func (o *Overview) describe(ctx context.Context, name string, withConsumers bool
 	out.SNSTopics = append([]string{}, subscribed[:min(len(subscribed), shownSources)]...)
 	out.SNSTopicsOmitted = len(subscribed) - len(out.SNSTopics)
 
-	for _, err := range append([]error{o.broker.Catalog.Ready(), o.broker.Catalog.Trouble(q.Name)}, seen.Troubles...) {
+	for _, err := range append([]error{o.broker.Catalog.Ready(), o.broker.Catalog.LastError(q.Name)}, seen.Errors...) {
 		if err != nil {
-			out.Troubles = append(out.Troubles, err.Error())
+			out.Errors = append(out.Errors, err.Error())
 		}
 	}
 
@@ -153,7 +153,7 @@ func (o *Overview) describe(ctx context.Context, name string, withConsumers bool
 
 	shown := mostImportant(seen.Partitions, shownPartitions)
 	out.PartitionsOmitted = len(seen.Partitions) - len(shown)
-	written := o.broker.Pool.Figures(q.Topic)
+	written := o.broker.Pool.Statistics(q.Topic)
 	for i := range shown {
 		out.Partitions = append(out.Partitions, shownPartition(&shown[i], written[shown[i].ID]))
 		if out.ShardOwners != nil {
@@ -173,9 +173,9 @@ func (o *Overview) Gateways(ctx context.Context) (*admin.GatewayList, error) {
 	if err := c.Await(ctx); err != nil {
 		return nil, errors.Join(admin.ErrNotReady, err)
 	}
-	list.Several = true
-	list.Trouble = text(o.broker.Homes.Ready())
-	problems := o.broker.Homes.Troubles()
+	list.ClusterMode = true
+	list.LastError = text(o.broker.Homes.Ready())
+	problems := o.broker.Homes.Errors()
 	queues := make(map[string]int)
 	for q := range o.broker.All {
 		owners := append(o.broker.ShardOwners(q), o.broker.Owner(q))
@@ -186,7 +186,7 @@ func (o *Overview) Gateways(ctx context.Context) (*admin.GatewayList, error) {
 	}
 	for _, m := range o.broker.Homes.Members() {
 		list.Gateways = append(list.Gateways, admin.Gateway{
-			Name: m.Name, Address: m.Peer, Self: m.Self, Queues: queues[m.Name], Trouble: text(problems[m.Name]),
+			Name: m.Name, Address: m.Peer, Self: m.Self, Queues: queues[m.Name], LastError: text(problems[m.Name]),
 		})
 	}
 	return list, nil
@@ -286,7 +286,7 @@ func mostImportant(all []consumer.PartitionOverview, limit int) []consumer.Parti
 	return list
 }
 
-func shownPartition(p *consumer.PartitionOverview, written partition.Figures) admin.Partition {
+func shownPartition(p *consumer.PartitionOverview, written partition.Statistics) admin.Partition {
 	out := admin.Partition{
 		ID:       p.ID,
 		KeyRange: admin.KeyRange{From: hex.EncodeToString(p.From), To: hex.EncodeToString(p.To)},
@@ -299,7 +299,7 @@ func shownPartition(p *consumer.PartitionOverview, written partition.Figures) ad
 			SentMessages: written.Messages, SentBytes: written.Bytes,
 			ThrottledSends: written.Throttled, QueuedBytes: written.Queued,
 		},
-		Trouble: text(p.Trouble),
+		LastError: text(p.LastError),
 	}
 	if p.Counts != nil {
 		counts := *p.Counts

@@ -121,7 +121,7 @@ func (o *Overview) queue(ctx context.Context, name string) (*broker.Queue, error
 	if err := o.broker.Catalog.Await(ctx); err != nil {
 		return nil, errors.Join(admin.ErrNotReady, err)
 	}
-	found, ok := o.broker.Catalog.Look(name)
+	found, ok := o.broker.Catalog.Cached(name)
 	if !ok {
 		return nil, admin.ErrNoQueue
 	}

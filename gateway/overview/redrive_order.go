@@ -90,9 +90,9 @@ func (e *editor) behind(m *admin.Message) bool {
 	return overtakes || e.skipped.has(m.Group)
 }
 
-// skipRefused finds out which messages a redrive has left in the queue, and counts them as skipped. A message stays if
+// skipRejected finds out which messages a redrive has left in the queue, and counts them as skipped. A message stays if
 // the destination rejected a message of its group, or if a client received one in the meantime.
-func (e *editor) skipRefused(ctx context.Context, entries []broker.PageEntry) error {
+func (e *editor) skipRejected(ctx context.Context, entries []broker.PageEntry) error {
 	receives := make(map[operator.Position]int, len(entries))
 	for i := range entries {
 		receives[entries[i].Message.Position()] = entries[i].Message.ReceiveCount

@@ -29,7 +29,7 @@ func (o *Overview) StartReplay(ctx context.Context, name string, r admin.ReplayR
 	if err := o.checkTarget(q, destination); err != nil {
 		return nil, err
 	}
-	if to, ok := o.broker.Catalog.Look(destination); ok {
+	if to, ok := o.broker.Catalog.Cached(destination); ok {
 		destination = to.Name
 	}
 	t := catalog.Task{ID: o.opts.NewTaskID(), Source: q.Name, Destination: destination, Rate: r.Rate, Plan: r.Plan}
@@ -116,6 +116,6 @@ func (o *Overview) CancelReplay(ctx context.Context, name, id string) (*admin.Re
 func shownReplay(t *catalog.Task) *admin.Replay {
 	return &admin.Replay{
 		Version: admin.APIVersion, ID: t.ID, Status: string(t.Status), To: t.Destination, Selection: t.Replay,
-		Rate: t.Rate, Started: t.Started, Sent: t.Moved, Total: t.ToMove, Trouble: t.Reason,
+		Rate: t.Rate, Started: t.Started, Sent: t.Moved, Total: t.ToMove, LastError: t.Reason,
 	}
 }

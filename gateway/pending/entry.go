@@ -161,7 +161,7 @@ func (e *Entry) lack(need Need) string {
 // isComplete reports whether the entry is fully created, and lacks nothing that a request could need.
 func (e *Entry) isComplete() bool {
 	stored, exists := e.stored()
-	return exists && e.table.catalog.Trouble(e.name) == nil && e.missingPart(&stored) == ""
+	return exists && e.table.catalog.LastError(e.name) == nil && e.missingPart(&stored) == ""
 }
 
 // missingPart names the first declared part that a new queue or SNS topic lacks, or returns "".
@@ -185,15 +185,15 @@ func (e *Entry) missingPart(stored *catalog.Queue) string {
 // stored returns the queue or SNS topic from the catalog in memory.
 func (e *Entry) stored() (q catalog.Queue, exists bool) {
 	if !entry.Is(e.name) {
-		return e.table.catalog.Look(e.name)
+		return e.table.catalog.Cached(e.name)
 	}
 
-	q, _, exists = e.table.catalog.SNS().Look(e.name)
+	q, _, exists = e.table.catalog.SNS().Cached(e.name)
 	return q, exists
 }
 
 func (t *Table) hasSubscription(name string) bool {
-	_, _, exists := t.catalog.SNS().Look(name)
+	_, _, exists := t.catalog.SNS().Cached(name)
 	return exists
 }
 

@@ -192,7 +192,7 @@ func (t *Table) isStuck() bool {
 // exist, it returns the one with the first name.
 func StoredSubscription(c *catalog.Catalog, names [2]string) (stored catalog.Queue, exists bool) {
 	for _, name := range names {
-		if stored, _, exists = c.SNS().Look(name); exists {
+		if stored, _, exists = c.SNS().Cached(name); exists {
 			break
 		}
 	}

@@ -38,20 +38,20 @@ func (l *listener) accept() (*conn, error) {
 }
 
 type conn struct {
-	net.Conn  // socket, or the TLS session on it
-	socket    net.Conn
-	table     *Table
-	peer      *Peer
-	known     atomic.Bool
-	active    atomic.Bool   // a request is in flight
-	unwatched atomic.Bool   // see Unwatched
-	place     *list.Element // entry in the list of evictable connections, or nil; guarded by Table.mu
-	gone      bool          // guarded by Table.mu
+	net.Conn      // socket, or the TLS session on it
+	socket        net.Conn
+	table         *Table
+	peer          *Peer
+	authenticated atomic.Bool
+	active        atomic.Bool   // a request is in flight
+	unwatched     atomic.Bool   // see Unwatched
+	place         *list.Element // entry in the list of evictable connections, or nil; guarded by Table.mu
+	gone          bool          // guarded by Table.mu
 }
 
-// Known marks the connection as belonging to an accepted client, which protects it from eviction.
-func (c *conn) Known() {
-	if c.known.Load() || c.known.Swap(true) {
+// MarkAuthenticated marks the connection as belonging to an accepted client, which protects it from eviction.
+func (c *conn) MarkAuthenticated() {
+	if c.authenticated.Load() || c.authenticated.Swap(true) {
 		return
 	}
 	c.table.mu.Lock()

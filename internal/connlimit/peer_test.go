@@ -82,9 +82,9 @@ func TestConnections(t *testing.T) {
 	}
 }
 
-// New connections evict those that are not marked Known, oldest first.
+// New connections evict those that are not marked MarkAuthenticated, oldest first.
 func TestUnauthenticatedConnectionsAreEvicted(t *testing.T) {
-	table := New(Options{Connections: 3, ConnectionsPerAddress: 2, GiveWay: true})
+	table := New(Options{Connections: 3, ConnectionsPerAddress: 2, EvictAnonymous: true})
 	lis := &addresses{left: []string{"10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4", "10.0.0.4", "10.0.0.4", "10.0.0.5"}}
 	next := func() net.Conn {
 		t.Helper()
@@ -94,7 +94,7 @@ func TestUnauthenticatedConnectionsAreEvicted(t *testing.T) {
 		}
 		return c
 	}
-	Known(ConnContext(t.Context(), next()))
+	MarkAuthenticated(ConnContext(t.Context(), next()))
 	second := next()
 	next() // the third
 	next() // in place of the second
@@ -103,7 +103,7 @@ func TestUnauthenticatedConnectionsAreEvicted(t *testing.T) {
 		t.Fatalf("closed were %v, want %v", lis.closed, want)
 	}
 	// A connection over its per-address limit evicts no other.
-	Known(ConnContext(t.Context(), next()))
+	MarkAuthenticated(ConnContext(t.Context(), next()))
 	if want := []string{"10.0.0.2", "10.0.0.3", "10.0.0.4", "10.0.0.4"}; !slices.Equal(lis.closed, want) {
 		t.Fatalf("closed were %v, want %v", lis.closed, want)
 	}

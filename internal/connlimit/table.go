@@ -25,9 +25,9 @@ type Options struct {
 	// Proxies are addresses that forward the requests of many clients. They are exempt from
 	// ConnectionsPerAddress.
 	Proxies []netip.Prefix
-	// GiveWay makes a new connection at the total limit evict the oldest connection whose client has not been accepted
-	// yet (see Known). Idle connections then cannot lock clients out, however many addresses they come from.
-	GiveWay bool
+	// EvictAnonymous makes a new connection at the total limit evict the oldest connection whose client has not been accepted
+	// yet (see MarkAuthenticated). Idle connections then cannot lock clients out, however many addresses they come from.
+	EvictAnonymous bool
 	// AtLimit, unless nil, is called for each connection that a limit rejects or evicts, with that connection's
 	// address and the limit's value. The Table is locked meanwhile, so the function must not block or use it.
 	AtLimit func(client netip.Addr, limit int, perAddress bool)
@@ -48,7 +48,7 @@ type Table struct {
 	all, own    int // connection limits, in total and per address; 0 = none
 	connections int
 	peers       map[netip.Addr]*Peer
-	unknown     list.List // evictable *conn values, oldest first; used only with GiveWay
+	unknown     list.List // evictable *conn values, oldest first; used only with EvictAnonymous
 }
 
 // Peer is one remote address.
@@ -114,13 +114,13 @@ func (t *Table) add(c *conn) bool {
 	p.connections++
 	t.peers[key] = p
 	c.peer = p
-	if t.opts.GiveWay {
+	if t.opts.EvictAnonymous {
 		c.place = t.unknown.PushBack(c)
 	}
 	return true
 }
 
-// evictOldest closes the oldest connection that is not marked Known. It returns false if there is none.
+// evictOldest closes the oldest connection that is not marked MarkAuthenticated. It returns false if there is none.
 func (t *Table) evictOldest() bool {
 	oldest := t.unknown.Front()
 	if oldest == nil {
@@ -221,9 +221,9 @@ func Of(ctx context.Context) *Peer {
 	return nil
 }
 
-// Known marks the request's connection as belonging to an accepted client; see Options.GiveWay.
-func Known(ctx context.Context) {
+// MarkAuthenticated marks the request's connection as belonging to an accepted client; see Options.EvictAnonymous.
+func MarkAuthenticated(ctx context.Context) {
 	if c, ok := ctx.Value(contextKey{}).(*conn); ok {
-		c.Known()
+		c.MarkAuthenticated()
 	}
 }

@@ -203,16 +203,16 @@ func TestTLSSlowHandshakeIsCutOff(t *testing.T) {
 
 func TestTLSHandshakesCountAgainstLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := serveTLS(t, Options{Connections: 2, GiveWay: true}, func(_ http.ResponseWriter, r *http.Request) { Known(r.Context()) })
-		known := tls.Client(s.dial(), s.ca.Client())
-		s.send(known, "/")
-		s.status(known)
+		s := serveTLS(t, Options{Connections: 2, EvictAnonymous: true}, func(_ http.ResponseWriter, r *http.Request) { MarkAuthenticated(r.Context()) })
+		authenticated := tls.Client(s.dial(), s.ca.Client())
+		s.send(authenticated, "/")
+		s.status(authenticated)
 		silent := s.dial()
 		next := tls.Client(s.dial(), s.ca.Client())
 		s.send(next, "/")
 		s.status(next)
-		if excess := s.dial(); !isClosed(silent) || !isClosed(excess) || isClosed(known) {
-			t.Errorf("closed: silent %t, excess %t, known %t", isClosed(silent), isClosed(excess), isClosed(known))
+		if excess := s.dial(); !isClosed(silent) || !isClosed(excess) || isClosed(authenticated) {
+			t.Errorf("closed: silent %t, excess %t, known %t", isClosed(silent), isClosed(excess), isClosed(authenticated))
 		}
 	})
 }

@@ -72,7 +72,7 @@ func (f *fixture) listPartitions(partitions []*partitionInfo) (remove func()) {
 	answer := &Ydb_Topic.DescribeTopicResponse{Operation: &Ydb_Operations.Operation{Ready: true, Status: Ydb.StatusIds_SUCCESS, Result: result}}
 	return f.control.Intercept(func(p topicd.Passing) topicd.Fault {
 		if p.Method == "DescribeTopic" && p.Direction != topicd.FromClient {
-			return topicd.Fault{Answer: answer}
+			return topicd.Fault{Response: answer}
 		}
 		return topicd.Fault{}
 	})

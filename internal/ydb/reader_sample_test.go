@@ -262,7 +262,7 @@ func TestSampleIsRejectedIfItExceedsItsTurn(t *testing.T) {
 		endOther()
 		enlarged := proto.CloneOf(m)
 		enlarged.GetReadResponse().GetPartitionData()[0].GetBatches()[0].GetMessageData()[0].Data = make([]byte, 500_000)
-		return topicd.Fault{Answer: enlarged}
+		return topicd.Fault{Response: enlarged}
 	})
 
 	f.timeToRead(f.open(ydb.ReadRequest{Bound: bound}))
@@ -282,7 +282,7 @@ func TestShortenedSampleSavesNoTurn(t *testing.T) {
 			only := proto.CloneOf(first)
 			only.MessageData = only.GetMessageData()[:1]
 			shortened.GetReadResponse().GetPartitionData()[0].Batches = []*Ydb_Topic.StreamReadMessage_ReadResponse_Batch{only}
-			return topicd.Fault{Answer: shortened}
+			return topicd.Fault{Response: shortened}
 		})
 
 		if took := f.timeToRead(f.open(ydb.ReadRequest{Offset: 3, Bound: busyBound(1)})); took != turns.Timeout {

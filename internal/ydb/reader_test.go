@@ -229,7 +229,7 @@ func TestSinceLooksPastAnOlderLastMessage(t *testing.T) {
 					b.WrittenAt = timestamppb.New(since.Add(-time.Minute))
 				}
 			}
-			return topicd.Fault{Answer: m}
+			return topicd.Fault{Response: m}
 		})
 		var got []int64
 		testcheck.Must(f.t, f.source.Since(t.Context(), 0, since, 4, func(m *ydb.Message) { got = append(got, m.Offset) }))

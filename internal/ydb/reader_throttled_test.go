@@ -126,7 +126,7 @@ func TestRecordWithoutACodecIsRaw(t *testing.T) {
 		f.onData(func(m *Ydb_Topic.StreamReadMessage_FromServer) topicd.Fault {
 			m = proto.CloneOf(m)
 			m.GetReadResponse().GetPartitionData()[0].GetBatches()[0].Codec = 0
-			return topicd.Fault{Answer: m}
+			return topicd.Fault{Response: m}
 		})
 		m, _, err := f.source.At(t.Context(), 0)
 		if err != nil || m.Codec != int32(Ydb_Topic.Codec_CODEC_RAW) {

@@ -40,10 +40,10 @@ func Conflict(err error) bool {
 	return hasIssue(err, Ydb.StatusIds_PRECONDITION_FAILED, "in ApplyIf section", " StatusPreconditionFailed")
 }
 
-// SettingsRefused reports whether the server rejected the settings, in which case other settings may succeed. Trying
+// SettingsRejected reports whether the server rejected the settings, in which case other settings may succeed. Trying
 // them is free, because YDB validates settings before the request counts against the schema quota. Any other failure
 // may have used the quota, and would recur with other settings.
-func SettingsRefused(err error) bool {
+func SettingsRejected(err error) bool {
 	return Is(err, Ydb.StatusIds_BAD_REQUEST) && !OverConsumerLimit(err)
 }
 

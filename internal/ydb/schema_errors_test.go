@@ -13,7 +13,7 @@ func TestSchemaErrorTexts(t *testing.T) {
 		newer                   = "Failed to execute operation: "
 	)
 	predicates := map[string]func(error) bool{
-		"limit": OverLimit, "quota": OverSchemaQuota, "consumers": OverConsumerLimit, "conflict": Conflict, "settings": SettingsRefused,
+		"limit": OverLimit, "quota": OverSchemaQuota, "consumers": OverConsumerLimit, "conflict": Conflict, "settings": SettingsRejected,
 	}
 	for _, c := range []struct {
 		code       Ydb.StatusIds_StatusCode

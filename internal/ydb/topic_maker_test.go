@@ -70,7 +70,7 @@ func TestCreate(t *testing.T) {
 			logger := slog.New(slog.NewTextHandler(&log, nil))
 			server, maker := &picky{allow: c.allow}, new(ydb.TopicMaker)
 			created, err := maker.Create(t.Context(), server, wanted(), logger)
-			if created == c.fails || c.fails != ydb.SettingsRefused(err) || len(server.tried) != c.tries || server.tried[c.tries-1] != c.last {
+			if created == c.fails || c.fails != ydb.SettingsRejected(err) || len(server.tried) != c.tries || server.tried[c.tries-1] != c.last {
 				t.Errorf("%v, %v after %q", created, err, server.tried)
 			}
 			if lines := strings.Count(log.String(), "\n"); (lines == 1) != (c.tries > 1 && !c.fails) {

@@ -128,7 +128,7 @@ func TestRestoringTheCorruptFile(t *testing.T) {
 			if tc.pattern {
 				want = filepath.Join(dir, tc.file)
 			}
-			var corrupt *DamagedError
+			var corrupt *CorruptError
 			if err := assertRejected(t, Options{Dir: dir}); !errors.As(err, &corrupt) || corrupt.File != want {
 				t.Errorf("got %v, want a DamagedError for %s", err, want)
 			}
@@ -172,7 +172,7 @@ func TestGapsAreRejected(t *testing.T) {
 			path := filepath.Join(dir, tc.file)
 			original, err := os.ReadFile(path)
 			testcheck.Must(t, errors.Join(err, tc.corruption(path)))
-			var corrupt *DamagedError
+			var corrupt *CorruptError
 			err = assertRejected(t, Options{Dir: dir})
 			if !errors.As(err, &corrupt) || corrupt.File != filepath.Join(dir, tc.named) || !strings.Contains(err.Error(), "batches 1 to 1 are missing") {
 				t.Errorf("got %v, want a gap that names %s", err, tc.named)

@@ -45,7 +45,7 @@ func TestFailedSystemCallIsNoCorruption(t *testing.T) {
 			}
 			return
 		}
-		if _, corrupt := errors.AsType[*DamagedError](err); corrupt {
+		if _, corrupt := errors.AsType[*CorruptError](err); corrupt {
 			t.Errorf("%v in %+v gives: %v", errno, *failed.Load(), err)
 		}
 	}

@@ -17,7 +17,7 @@ func TestInterrupted(t *testing.T) {
 		defer stop()
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
-		r, err := Run(ctx, Options{Endpoint: endpoint, Scenario: LifeBatch, Connections: 3, Warmup: time.Second, Duration: time.Hour})
+		r, err := Run(ctx, Options{Endpoint: endpoint, Scenario: CycleBatch, Connections: 3, Warmup: time.Second, Duration: time.Hour})
 		if !errors.Is(err, ErrCut) || r == nil {
 			t.Fatalf("%v, report %v", err, r)
 		}
@@ -45,7 +45,7 @@ func TestServerFallsSilent(t *testing.T) {
 			<-r.Context().Done()
 			return true
 		}}).start(t)
-		r, err := Run(t.Context(), Options{Endpoint: endpoint, Scenario: LifeBatch, Connections: 3, Duration: 5 * time.Second})
+		r, err := Run(t.Context(), Options{Endpoint: endpoint, Scenario: CycleBatch, Connections: 3, Duration: 5 * time.Second})
 		if took := time.Since(begin); took > 36*time.Second {
 			t.Errorf("it took %s", took)
 		}
@@ -70,7 +70,7 @@ func TestQueueStays(t *testing.T) {
 			return true
 		}}).start(t)
 		defer stop()
-		r, err := Run(t.Context(), Options{Endpoint: endpoint, Scenario: Life, Connections: 2, Duration: time.Second})
+		r, err := Run(t.Context(), Options{Endpoint: endpoint, Scenario: Cycle, Connections: 2, Duration: time.Second})
 		if err == nil || errors.Is(err, ErrCut) || r == nil {
 			t.Fatalf("%v, report %v", err, r)
 		}
@@ -85,7 +85,7 @@ func TestWhole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		endpoint, stop := (&fake{fifo: true}).start(t)
 		defer stop()
-		r, err := Run(t.Context(), Options{Endpoint: endpoint, Scenario: LifeBatch, FIFO: true, Groups: 7, Connections: 4, Duration: 2 * time.Second})
+		r, err := Run(t.Context(), Options{Endpoint: endpoint, Scenario: CycleBatch, FIFO: true, Groups: 7, Connections: 4, Duration: 2 * time.Second})
 		if err != nil || r.Cut != "" || r.Ledger.Broken() != 0 || r.Ledger.Sent != r.Ledger.Deleted || r.Ledger.Sent < 100 {
 			t.Errorf("%v: %+v", err, r)
 		}

@@ -31,7 +31,7 @@ func TestEnough(t *testing.T) {
 		endpoint, stop := (&fake{}).start(t)
 		defer stop()
 		r, err := Run(t.Context(), Options{
-			Endpoint: endpoint, Scenario: LifeBatch, Connections: 2, Duration: 20 * time.Second, Partitions: 1, MaxPartitions: 2,
+			Endpoint: endpoint, Scenario: CycleBatch, Connections: 2, Duration: 20 * time.Second, Partitions: 1, MaxPartitions: 2,
 			Source: func(string) series.Source { return &splitting{} },
 			Enough: func(s series.Snapshot) bool { return len(s.Point.Partitions) == 2 && s.Point.To > 7.5 },
 		})

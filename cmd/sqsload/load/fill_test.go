@@ -55,7 +55,7 @@ func TestFillAbortsWithoutProgress(t *testing.T) {
 
 func TestMessageLimitIsExactAroundABatch(t *testing.T) {
 	testcheck.AroundBatchSize(t, batchSize, func(t *testing.T, count int) {
-		for _, scenario := range []Scenario{LifeBatch, Drain} {
+		for _, scenario := range []Scenario{CycleBatch, Drain} {
 			got := runOn(t, &fake{}, Options{Scenario: scenario, Messages: count, Connections: 2, Duration: time.Second}).Ledger
 			if got.Sent != int64(count) || got.Deleted != int64(count) || got.Broken() != 0 {
 				t.Errorf("%s: the ledger is %+v, want %d messages sent and deleted", scenario, got, count)

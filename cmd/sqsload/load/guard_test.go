@@ -132,9 +132,9 @@ func TestUntaggedQueueIsRefusedBeforeAnyChange(t *testing.T) {
 		"send":           {Queue: "send", Scenario: Send},
 		"drain":          {Queue: "drain", Scenario: Drain},
 		"orders.fifo":    {Queue: "orders", Scenario: HotKey},
-		"source":         {Queue: "source", Scenario: Life, MaxReceives: 1},
-		"jobs-dlq":       {Queue: "jobs", Scenario: Life, MaxReceives: 1},
-		"jobs-dlq.fifo":  {Queue: "jobs", Scenario: Life, MaxReceives: 1, FIFO: true},
+		"source":         {Queue: "source", Scenario: Cycle, MaxReceives: 1},
+		"jobs-dlq":       {Queue: "jobs", Scenario: Cycle, MaxReceives: 1},
+		"jobs-dlq.fifo":  {Queue: "jobs", Scenario: Cycle, MaxReceives: 1, FIFO: true},
 		"events@billing": {Queue: "events", Scenario: Send},
 		"events":         {Queue: "events@bench", Scenario: Send},
 	} {
@@ -195,8 +195,8 @@ func TestLaterRunsUseTheQueuesOfEarlierOnes(t *testing.T) {
 	a := &account{tags: map[string]map[string]string{"bench-other": nil}}
 	for _, o := range []Options{
 		{Queue: "bench", Scenario: Send},
-		{Queue: "bench", Scenario: LifeBatch, MaxReceives: 1},
-		{Queue: "bench", Scenario: Life, MaxReceives: 1},
+		{Queue: "bench", Scenario: CycleBatch, MaxReceives: 1},
+		{Queue: "bench", Scenario: Cycle, MaxReceives: 1},
 	} {
 		if _, err := a.run(t, o); err != nil {
 			t.Fatalf("%s: %v", o.Scenario, err)
@@ -225,12 +225,12 @@ func TestForeignMessagesAreReleasedAndFailTheRun(t *testing.T) {
 		holder  string
 		options Options
 	}{
-		"cycle":        {"q", Options{Scenario: Life}},
-		"scheduled":    {"q", Options{Scenario: LifeBatch, Rate: 100}},
-		"working":      {"q", Options{Scenario: LifeBatch, Work: time.Minute}},
+		"cycle":        {"q", Options{Scenario: Cycle}},
+		"scheduled":    {"q", Options{Scenario: CycleBatch, Rate: 100}},
+		"working":      {"q", Options{Scenario: CycleBatch, Work: time.Minute}},
 		"drain":        {"q", Options{Scenario: Drain}},
 		"backlog":      {"q", Options{Scenario: Backlog}},
-		"dead letters": {"q-dlq", Options{Scenario: Life, MaxReceives: 1}},
+		"dead letters": {"q-dlq", Options{Scenario: Cycle, MaxReceives: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			holder := &fake{messages: []*stored{{body: "real order 1"}, {body: "sqsload/is only a path"}, {body: "real order 3"}}}

@@ -20,7 +20,7 @@ func share(t *testing.T, server *fake) (runs []*report.Run) {
 	for i := range runs {
 		all.Go(func() {
 			r, err := Run(t.Context(), Options{
-				Endpoint: endpoint, Scenario: LifeBatch, FIFO: server.fifo, Connections: 2, Duration: 2 * time.Second, BodyBytes: 200, BodyLeast: 100,
+				Endpoint: endpoint, Scenario: CycleBatch, FIFO: server.fifo, Connections: 2, Duration: 2 * time.Second, BodyBytes: 200, BodyLeast: 100,
 				Seed: 7, Instance: i + 1, Instances: len(runs), Visibility: time.Second,
 			})
 			if err != nil {
@@ -104,7 +104,7 @@ func TestQueues(t *testing.T) {
 		server := &fake{fifo: true}
 		endpoint, stop := server.start(t)
 		defer stop()
-		r, err := Run(t.Context(), Options{Endpoint: endpoint, Scenario: LifeBatch, FIFO: true, Groups: 3, Queues: 5, Connections: 2, Duration: 2 * time.Second})
+		r, err := Run(t.Context(), Options{Endpoint: endpoint, Scenario: CycleBatch, FIFO: true, Groups: 3, Queues: 5, Connections: 2, Duration: 2 * time.Second})
 		if err != nil || r.Ledger.Broken() != 0 || r.Ledger.Deleted != r.Ledger.Sent || r.Queues != 5 {
 			t.Fatalf("%v: %+v", err, r)
 		}

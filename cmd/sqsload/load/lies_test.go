@@ -46,7 +46,7 @@ func TestLiesInEachScenario(t *testing.T) {
 	for name, check := range map[string]func(*testing.T, Options){
 		"honest": checkHonest, "vanishes": checkVanishing, "slow sends": checkSlowSends, "late": checkLate,
 	} {
-		for _, scenario := range []Scenario{Send, SendBatch, Life, LifeBatch, Soak, HotKey, Drain, Backlog, Mixed} {
+		for _, scenario := range []Scenario{Send, SendBatch, Cycle, CycleBatch, Soak, HotKey, Drain, Backlog, Mixed} {
 			t.Run(name+"/"+string(scenario), func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) { check(t, Options{Scenario: scenario, Seed: 1}) })
@@ -143,7 +143,7 @@ func TestLiesAboutOrderAcrossConnections(t *testing.T) {
 			}
 			return 0
 		}}
-		l := runShown(t, f, Options{Scenario: LifeBatch, FIFO: true, Duration: 10 * time.Second}).json.Ledger
+		l := runShown(t, f, Options{Scenario: CycleBatch, FIFO: true, Duration: 10 * time.Second}).json.Ledger
 
 		var overtaken int64
 		newest := map[string]time.Time{}
@@ -165,9 +165,9 @@ func TestOmittedChecksAreNamed(t *testing.T) {
 		options Options
 		want    string
 	}{
-		{Options{Scenario: Life, Fail: 0.999, Visibility: 61 * time.Second}, "Redelivery was not checked for 4 of"},
-		{Options{Scenario: Life, Fail: 0.999, Queue: "existing", AllowUntagged: true}, "Redelivery was not checked for 4 of"},
-		{Options{Scenario: Life, FIFO: true}, "Order was not checked"},
+		{Options{Scenario: Cycle, Fail: 0.999, Visibility: 61 * time.Second}, "Redelivery was not checked for 4 of"},
+		{Options{Scenario: Cycle, Fail: 0.999, Queue: "existing", AllowUntagged: true}, "Redelivery was not checked for 4 of"},
+		{Options{Scenario: Cycle, FIFO: true}, "Order was not checked"},
 		{Options{Scenario: Mixed, TopicWriters: 3}, "no topic reader ran"},
 		{Options{Scenario: Mixed, TopicReaders: 1}, "no topic writer ran"},
 	} {

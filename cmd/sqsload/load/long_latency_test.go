@@ -7,7 +7,7 @@ import (
 
 func TestLatenciesAboveAMinute(t *testing.T) {
 	for _, work := range []time.Duration{2 * time.Minute, time.Hour} {
-		r := runOn(t, &fake{}, Options{Scenario: Life, Connections: 2, Work: work})
+		r := runOn(t, &fake{}, Options{Scenario: Cycle, Connections: 2, Work: work})
 
 		want := float64(work.Milliseconds())
 		if got := r.Operation().P99MS; !near(got, want) {

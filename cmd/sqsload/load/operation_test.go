@@ -226,7 +226,7 @@ func wantReceiversToKeepUp(t *testing.T, fail float64) {
 	t.Helper()
 	server := &fake{visibility: time.Second, lie: func(_ *fake, out []*stored) []*stored { return out[:min(len(out), 4)] }}
 	server.history = testfault.RecordEvents(t)
-	r := runOn(t, server, Options{Scenario: LifeBatch, Rate: 4, Duration: 5 * time.Second, Fail: fail, Visibility: time.Second, Seed: 1})
+	r := runOn(t, server, Options{Scenario: CycleBatch, Rate: 4, Duration: 5 * time.Second, Fail: fail, Visibility: time.Second, Seed: 1})
 
 	if got := r.Calls["send"].Messages; got != 200 || r.EmptyReceives != 0 {
 		t.Errorf("fail %g: %d messages sent, %d empty receives", fail, got, r.EmptyReceives)
@@ -246,7 +246,7 @@ func TestDeliveriesAfterTheLoad(t *testing.T) {
 		}
 		return out
 	}}
-	r := runOn(t, server, Options{Scenario: Life, Rate: 2, Connections: 4})
+	r := runOn(t, server, Options{Scenario: Cycle, Rate: 2, Connections: 4})
 
 	if d := r.Calls["delivery"]; d.Messages != 0 || d.MaxMS < 20_000 || d.MaxMS > 21_300 {
 		t.Errorf("%d deliveries in the measured time, and a latency of up to %g ms", d.Messages, d.MaxMS)
@@ -258,7 +258,7 @@ func TestDeliveriesAfterTheLoad(t *testing.T) {
 
 // Processing stops at the end of the load, which must not make the last cycles look faster.
 func TestLastCyclesIncludeTheirWork(t *testing.T) {
-	r := runOn(t, &fake{}, Options{Scenario: Life, Rate: 2, Work: 3 * time.Second})
+	r := runOn(t, &fake{}, Options{Scenario: Cycle, Rate: 2, Work: 3 * time.Second})
 	if c := r.Calls["life"]; !near(c.MeanMS, 3015) || !near(c.MaxMS, 3015) {
 		t.Errorf("cycles took %g ms on average and up to %g ms, want 3015", c.MeanMS, c.MaxMS)
 	}
@@ -279,7 +279,7 @@ func TestLimitsAfterTheSend(t *testing.T) {
 		{delayed(time.Second).serverFor("DeleteMessage"), 5, "Limit: sqsload's connections"},
 		{delayed(time.Second).serverFor("ReceiveMessage"), 5, "Limit: sqsload's connections"},
 	} {
-		r := runOn(t, tc.server, Options{Scenario: Life, Rate: 10, Connections: tc.connections, Warmup: 2 * time.Second})
+		r := runOn(t, tc.server, Options{Scenario: Cycle, Rate: 10, Connections: tc.connections, Warmup: 2 * time.Second})
 		if v := r.Verdict(); !strings.HasPrefix(v.Details[0], tc.limit) {
 			t.Errorf("%d connections: want %q in the verdict:\n%s", tc.connections, tc.limit, v)
 		}

@@ -37,7 +37,7 @@ func TestVerdictCountsAcceptedEntries(t *testing.T) {
 	}{
 		"no sends":     {accepting("SendMessageBatch", 0), Options{Scenario: SendBatch}, "0 of 20 messages/s (0"},
 		"some sends":   {accepting("SendMessageBatch", 3), Options{Scenario: SendBatch, Warmup: time.Second}, "6 of 20 messages/s (0.6"},
-		"some deletes": {accepting("DeleteMessageBatch", 8), Options{Scenario: LifeBatch}, "16 of 20 messages/s (1.6"},
+		"some deletes": {accepting("DeleteMessageBatch", 8), Options{Scenario: CycleBatch}, "16 of 20 messages/s (1.6"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tc.options.Rate = 2

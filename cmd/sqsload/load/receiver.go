@@ -179,7 +179,7 @@ func (w *worker) delete(single bool) (deleted int) {
 		w.run.ledger.Deleting(id)
 	}
 	start := time.Now()
-	var rejected []sqs.Refusal
+	var rejected []sqs.Rejection
 	var err error
 	if single {
 		err = w.conn.Delete(w.queue(), w.incoming[0].Receipt)

@@ -13,7 +13,7 @@ func TestWork(t *testing.T) {
 		endpoint, stop := server.start(t)
 		defer stop()
 		r, err := Run(t.Context(), Options{
-			Endpoint: endpoint, Scenario: LifeBatch, Connections: 3, Duration: 20 * time.Second,
+			Endpoint: endpoint, Scenario: CycleBatch, Connections: 3, Duration: 20 * time.Second,
 			Visibility: 2 * time.Second, Work: 5 * time.Second,
 		})
 		if err != nil || r.Ledger.Broken() != 0 || r.Ledger.Again != 0 || r.Ledger.Deleted != r.Ledger.Sent || r.Ledger.Sent < 90 {
@@ -34,7 +34,7 @@ func TestWorkEndsWithTheLoad(t *testing.T) {
 		endpoint, stop := (&fake{}).start(t)
 		defer stop()
 		begin := time.Now()
-		r, err := Run(t.Context(), Options{Endpoint: endpoint, Scenario: Life, Connections: 2, Duration: 3 * time.Second, Work: time.Hour})
+		r, err := Run(t.Context(), Options{Endpoint: endpoint, Scenario: Cycle, Connections: 2, Duration: 3 * time.Second, Work: time.Hour})
 		if took := time.Since(begin); err != nil || r.Ledger.Deleted != 2 || took > 5*time.Second {
 			t.Errorf("%v after %s: %+v", err, took, r)
 		}

@@ -80,7 +80,7 @@ func (w *worker) cut(make func([]byte) []byte) []byte {
 }
 
 // sent records the result of sending w.ids.
-func (w *worker) sent(due time.Time, err error, rejected []sqs.Refusal) {
+func (w *worker) sent(due time.Time, err error, rejected []sqs.Rejection) {
 	now := time.Now()
 	if err != nil {
 		w.failed(callSend, err, now)

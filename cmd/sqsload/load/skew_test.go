@@ -13,7 +13,7 @@ func TestSkew(t *testing.T) {
 		server := &fake{fifo: true}
 		endpoint, stop := server.start(t)
 		defer stop()
-		r, err := Run(t.Context(), Options{Endpoint: endpoint, Scenario: LifeBatch, FIFO: true, Groups: 50, Skew: 2, Connections: 3, Duration: 2 * time.Second})
+		r, err := Run(t.Context(), Options{Endpoint: endpoint, Scenario: CycleBatch, FIFO: true, Groups: 50, Skew: 2, Connections: 3, Duration: 2 * time.Second})
 		if err != nil || r.Ledger.Broken() != 0 {
 			t.Fatalf("%v: %+v", err, r)
 		}
@@ -32,7 +32,7 @@ func TestSkew(t *testing.T) {
 // The report states what the busiest group really gets. The three groups weigh 6, 3 and 2.
 func TestMildSkew(t *testing.T) {
 	server := &fake{fifo: true}
-	r := runOn(t, server, Options{Scenario: LifeBatch, FIFO: true, Groups: 3, Skew: 1, Rate: 5.5, Connections: 1, Seed: 1})
+	r := runOn(t, server, Options{Scenario: CycleBatch, FIFO: true, Groups: 3, Skew: 1, Rate: 5.5, Connections: 1, Seed: 1})
 
 	const want = "The busiest group gets 54.5% of the messages: 30 messages/s and 2.34 KiB/s."
 	var out strings.Builder

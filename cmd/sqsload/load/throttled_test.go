@@ -15,7 +15,7 @@ func TestThrottledSendIsStored(t *testing.T) {
 				server := &fake{reject: func(n int) bool { return n == 20 }, throttleStatus: status}
 				endpoint, stop := server.start(t)
 				defer stop()
-				r, err := Run(t.Context(), Options{Endpoint: endpoint, Scenario: Life, Connections: 1, Messages: 20, Duration: time.Minute})
+				r, err := Run(t.Context(), Options{Endpoint: endpoint, Scenario: Cycle, Connections: 1, Messages: 20, Duration: time.Minute})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -40,7 +40,7 @@ func TestPartlyThrottledBatchIsThrottledAndUnconfirmed(t *testing.T) {
 			return true
 		}}
 
-		r := runOn(t, server, Options{Scenario: LifeBatch, Connections: 1, Messages: 20, Duration: time.Minute})
+		r := runOn(t, server, Options{Scenario: CycleBatch, Connections: 1, Messages: 20, Duration: time.Minute})
 
 		if l := r.Ledger; r.Errors[want] != 2 || l.Sent != 0 || l.Rejected != 0 || l.Unsure != 20 {
 			t.Errorf("the errors are %v and the ledger is %+v, want two of %q and 20 unconfirmed messages", r.Errors, l, want)

@@ -9,7 +9,7 @@ import (
 
 func (o *Options) validate() error {
 	switch o.Scenario {
-	case Send, SendBatch, Life, LifeBatch, Drain, Backlog, Soak, HotKey, Mixed:
+	case Send, SendBatch, Cycle, CycleBatch, Drain, Backlog, Soak, HotKey, Mixed:
 	default:
 		return fmt.Errorf("unknown scenario %q", o.Scenario)
 	}

@@ -23,31 +23,31 @@ func TestLies(t *testing.T) {
 	}{
 		"honest": {
 			func() *fake { return &fake{fifo: true} },
-			Options{Scenario: LifeBatch, FIFO: true, Groups: 4, Fail: .02},
+			Options{Scenario: CycleBatch, FIFO: true, Groups: 4, Fail: .02},
 			func(l ledger.Result) int64 { return 1 - l.Broken() },
 		},
 		"loses": {
 			func() *fake { return &fake{drop: func(n int) bool { return n == 50 }} },
-			Options{Scenario: LifeBatch},
+			Options{Scenario: CycleBatch},
 			func(l ledger.Result) int64 { return l.Lost },
 		},
 		"doubles": {
 			func() *fake {
 				return &fake{lie: now(100, func(_ *fake, out []*stored) []*stored { return append(out, out[0]) })}
 			},
-			Options{Scenario: LifeBatch},
+			Options{Scenario: CycleBatch},
 			func(l ledger.Result) int64 { return l.Duplicates },
 		},
 		"doubles for another": {
 			func() *fake { return &fake{lie: now(100, (*fake).leased)} },
-			Options{Scenario: LifeBatch, Fail: .1},
+			Options{Scenario: CycleBatch, Fail: .1},
 			func(l ledger.Result) int64 { return l.Duplicates },
 		},
 		"resurrects": {
 			func() *fake {
 				return &fake{lie: now(100, func(f *fake, out []*stored) []*stored { return append(out, f.deleted[0]) })}
 			},
-			Options{Scenario: LifeBatch},
+			Options{Scenario: CycleBatch},
 			func(l ledger.Result) int64 { return l.CameBack },
 		},
 		"reorders": {
@@ -57,12 +57,12 @@ func TestLies(t *testing.T) {
 					return out
 				})}
 			},
-			Options{Scenario: LifeBatch, FIFO: true, Groups: 3},
+			Options{Scenario: CycleBatch, FIFO: true, Groups: 3},
 			func(l ledger.Result) int64 { return l.Disorder },
 		},
 		"lets two have a group": {
 			func() *fake { return &fake{} },
-			Options{Scenario: Life, FIFO: true, Groups: 3, Fail: .02},
+			Options{Scenario: Cycle, FIFO: true, Groups: 3, Fail: .02},
 			func(l ledger.Result) int64 { return l.GroupTwice },
 		},
 		"damages": {
@@ -72,12 +72,12 @@ func TestLies(t *testing.T) {
 					return out
 				})}
 			},
-			Options{Scenario: LifeBatch},
+			Options{Scenario: CycleBatch},
 			func(l ledger.Result) int64 { return l.Corrupt },
 		},
 		"refuses and keeps": {
 			func() *fake { return &fake{reject: func(n int) bool { return n == 50 }} },
-			Options{Scenario: Life},
+			Options{Scenario: Cycle},
 			func(l ledger.Result) int64 { return l.Unsent },
 		},
 	} {

@@ -127,7 +127,7 @@ func (w *worker) step(due time.Time) (more bool) {
 	switch o.Scenario {
 	case Send, SendBatch:
 		return w.send(due, o.batch()) > 0
-	case Life, LifeBatch, Soak, HotKey:
+	case Cycle, CycleBatch, Soak, HotKey:
 		if o.Rate > 0 {
 			return w.scheduledCycle(due)
 		}

@@ -22,8 +22,8 @@ type Incoming struct {
 	Encoding []byte // BodyEncoding of sqsgate: the body is base64 of bytes in this encoding
 }
 
-// Refusal is an entry of a batch that failed.
-type Refusal struct {
+// Rejection is an entry of a batch that failed.
+type Rejection struct {
 	Index       int
 	Code        string
 	SenderFault bool // the server certainly did not apply the entry
@@ -51,21 +51,21 @@ func (c *Conn) Send(q Queue, m Outgoing) error {
 	in := scanner{data: response}
 	c.digests.sent(&in, m)
 	if in.failed {
-		return fmt.Errorf("%w to SendMessage", ErrAnswer)
+		return fmt.Errorf("%w to SendMessage", ErrResponse)
 	}
 	return nil
 }
 
 // SendBatch sends up to ten messages and returns the rejected entries. The others were acknowledged.
 // After an error, the outcome of all entries is unknown.
-func (c *Conn) SendBatch(q Queue, messages []Outgoing) ([]Refusal, error) {
+func (c *Conn) SendBatch(q Queue, messages []Outgoing) ([]Rejection, error) {
 	entry := func(b []byte, i int) []byte { return appendMessage(b, messages[i]) }
 	return c.callBatch("SendMessageBatch", q, len(messages), entry, func(in *scanner) { c.digests.sent(in, messages...) })
 }
 
 // callBatch performs a batch action with n entries. entry appends the members of an entry other
 // than its ID. successful is passed to batch.
-func (c *Conn) callBatch(action string, q Queue, n int, entry func(b []byte, i int) []byte, successful func(*scanner)) ([]Refusal, error) {
+func (c *Conn) callBatch(action string, q Queue, n int, entry func(b []byte, i int) []byte, successful func(*scanner)) ([]Rejection, error) {
 	b := append(append(c.payload[:0], q.prefix...), `,"Entries":[`...)
 	for i := range n {
 		b = append(b, `{"Id":"`...)
@@ -121,7 +121,7 @@ func (c *Conn) Receive(q Queue, limit int, wait time.Duration, into []Incoming) 
 		in.array(func() { into = append(into, message(&in, &c.digests)) })
 	})
 	if in.failed {
-		return into, fmt.Errorf("%w to ReceiveMessage", ErrAnswer)
+		return into, fmt.Errorf("%w to ReceiveMessage", ErrResponse)
 	}
 	return into, nil
 }
@@ -158,7 +158,7 @@ func message(in *scanner, d *digests) (m Incoming) {
 
 // ChangeVisibilityBatch sets the visibility timeout of up to ten messages, in whole seconds, and
 // returns the rejected entries. After an error, the outcome of all entries is unknown.
-func (c *Conn) ChangeVisibilityBatch(q Queue, messages []Incoming, timeout time.Duration) ([]Refusal, error) {
+func (c *Conn) ChangeVisibilityBatch(q Queue, messages []Incoming, timeout time.Duration) ([]Rejection, error) {
 	entry := func(b []byte, i int) []byte {
 		b = strconv.AppendInt(append(b, `"VisibilityTimeout":`...), int64(timeout/time.Second), 10)
 		return appendReceipt(append(b, ','), messages[i].Receipt)
@@ -172,21 +172,21 @@ func (c *Conn) Delete(q Queue, receipt []byte) error {
 	c.payload = append(append(b, receipt...), `"}`...)
 	response, err := c.call("DeleteMessage", 0)
 	if in := (scanner{data: response}); in.next() != 0 && in.next() != '{' {
-		return fmt.Errorf("%w to DeleteMessage", ErrAnswer)
+		return fmt.Errorf("%w to DeleteMessage", ErrResponse)
 	}
 	return err
 }
 
 // DeleteBatch deletes up to ten messages and returns the rejected entries. After an error, the outcome
 // of all entries is unknown.
-func (c *Conn) DeleteBatch(q Queue, messages []Incoming) ([]Refusal, error) {
+func (c *Conn) DeleteBatch(q Queue, messages []Incoming) ([]Rejection, error) {
 	entry := func(b []byte, i int) []byte { return appendReceipt(b, messages[i].Receipt) }
 	return c.callBatch("DeleteMessageBatch", q, len(messages), entry, (*scanner).skip)
 }
 
 // batch parses the response to a batch of n entries. The response is malformed if an entry is in
 // neither list. successful must consume or skip one entry of the Successful list.
-func batch(response []byte, n int, successful func(*scanner)) (rejected []Refusal, err error) {
+func batch(response []byte, n int, successful func(*scanner)) (rejected []Rejection, err error) {
 	in := scanner{data: response}
 	done := 0
 	in.object(func(key []byte) {
@@ -205,18 +205,18 @@ func batch(response []byte, n int, successful func(*scanner)) (rejected []Refusa
 		}
 	})
 	if in.failed || done+len(rejected) != n {
-		return nil, fmt.Errorf("%w: a batch of %d has %d successful and %d failed entries", ErrAnswer, n, done, len(rejected))
+		return nil, fmt.Errorf("%w: a batch of %d has %d successful and %d failed entries", ErrResponse, n, done, len(rejected))
 	}
 	for _, r := range rejected {
 		if r.Index < 0 || r.Index >= n {
-			return nil, fmt.Errorf("%w: a failed entry that was not sent", ErrAnswer)
+			return nil, fmt.Errorf("%w: a failed entry that was not sent", ErrResponse)
 		}
 	}
 	return rejected, nil
 }
 
-func rejection(in *scanner) Refusal {
-	r := Refusal{Index: -1}
+func rejection(in *scanner) Rejection {
+	r := Rejection{Index: -1}
 	in.object(func(key []byte) {
 		switch string(key) {
 		case "Id":

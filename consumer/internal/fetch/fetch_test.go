@@ -322,7 +322,7 @@ func TestFilteredResponseHidesNoMessage(t *testing.T) {
 			batch := m.GetReadResponse().GetPartitionData()[0].GetBatches()[0]
 			omitted = batch.GetMessageData()[1].GetOffset()
 			batch.MessageData = slices.Delete(batch.MessageData, 1, 2)
-			return topicd.Fault{Answer: m}
+			return topicd.Fault{Response: m}
 		})
 		testcheck.Must(f.t, f.log.Since(t.Context(), 0, count, f.began.Add(30*time.Second), func(*ydb.Message) bool { return false }))
 		remove()

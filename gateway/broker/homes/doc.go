@@ -8,6 +8,6 @@
 // While a queue has no owner, is changing owners or is unreachable, Do retries with backoff until
 // its context ends. The caller decides which errors are retryable.
 //
-// One goroutine watches membership changes until Close, and Tell uses one per peer while it waits.
+// One goroutine watches membership changes until Close, and Broadcast uses one per peer while it waits.
 // A mutex guards the set of requests in flight.
 package homes

@@ -26,8 +26,8 @@ type Cluster interface {
 	Members() (list []members.Member, self members.ID)
 	// Others returns the other members and the gateways that are leaving.
 	Others() []members.Member
-	// Next returns the version of this gateway's membership view.
-	Next() int64
+	// Version returns the version of this gateway's membership view.
+	Version() int64
 	// Changed returns a channel that is closed at the next membership change.
 	Changed() <-chan struct{}
 	// Suspect reports that a member could not be reached.
@@ -39,7 +39,7 @@ type Cluster interface {
 // Conns holds the connections to other gateways. Package peers implements it.
 type Conns interface {
 	Do(ctx context.Context, address string, request []byte, late func([]byte)) ([]byte, error)
-	Trouble(address string) error
+	LastError(address string) error
 	Keep(addresses []string)
 }
 
@@ -129,13 +129,13 @@ func (h *Homes) HandOff(ctx context.Context, queue string) {
 		return
 	}
 	if request := h.handOff(queue); request != nil {
-		h.Tell(ctx, request, handOffWait)
+		h.Broadcast(ctx, request, handOffWait)
 	}
 }
 
-// Tell sends a request to all other gateways, including those that are leaving, and waits for their responses, but no
+// Broadcast sends a request to all other gateways, including those that are leaving, and waits for their responses, but no
 // longer than timeout.
-func (h *Homes) Tell(ctx context.Context, request []byte, timeout time.Duration) {
+func (h *Homes) Broadcast(ctx context.Context, request []byte, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var asked sync.WaitGroup
@@ -153,13 +153,13 @@ func (h *Homes) Tell(ctx context.Context, request []byte, timeout time.Duration)
 }
 
 // View returns the version of this gateway's membership view.
-func (h *Homes) View() int64 { return h.cluster.Next() }
+func (h *Homes) View() int64 { return h.cluster.Version() }
 
 // Await waits briefly until this gateway's membership view is as recent as that of a request's sender.
 func (h *Homes) Await(ctx context.Context, view int64) {
 	ctx, cancel := context.WithTimeout(ctx, viewWait)
 	defer cancel()
-	for h.cluster.Next() < view && retry.Wait(ctx, retryFirst, nil) {
+	for h.cluster.Version() < view && retry.Wait(ctx, retryFirst, nil) {
 	}
 }
 
@@ -246,15 +246,15 @@ func (h *Homes) Members() []Member {
 // Ready returns why this gateway is not a member, or nil if it is one.
 func (h *Homes) Ready() error { return h.cluster.Ready() }
 
-// Troubles returns the errors of the members that were unreachable at the last attempt, by name.
-func (h *Homes) Troubles() map[string]error {
+// Errors returns the errors of the members that were unreachable at the last attempt, by name.
+func (h *Homes) Errors() map[string]error {
 	list := make(map[string]error)
 	all, self := h.cluster.Members()
 	for _, m := range all {
 		if m.ID == self || h.Standalone() {
 			continue
 		}
-		if err := h.conns.Trouble(m.Peer); err != nil {
+		if err := h.conns.LastError(m.Peer); err != nil {
 			list[m.Name] = err
 		}
 	}

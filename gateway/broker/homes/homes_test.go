@@ -75,7 +75,7 @@ func (g *gateways) Others() []members.Member {
 	return list
 }
 
-func (g *gateways) Next() int64 {
+func (g *gateways) Version() int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.next
@@ -117,7 +117,7 @@ func (w *wires) Do(ctx context.Context, address string, request []byte, _ func([
 	return []byte(out), err
 }
 
-func (w *wires) Trouble(address string) error {
+func (w *wires) LastError(address string) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.problems[address]
@@ -142,7 +142,7 @@ func ask(t *testing.T, g *gateways, w *wires, here func() error) (string, error)
 			return here()
 		},
 		Encode: func(relayed bool) ([]byte, error) { return fmt.Appendf(nil, "relayed %v", relayed), nil },
-		Answer: func(response []byte) error {
+		Response: func(response []byte) error {
 			switch got = string(response); got {
 			case "elsewhere":
 				return ErrElsewhere

@@ -14,7 +14,7 @@ import (
 )
 
 // Request is a request to the gateway that owns a queue. Do retries it
-// if Here or Answer returns ErrAgain or ErrElsewhere.
+// if Here or Response returns ErrAgain or ErrElsewhere.
 type Request struct {
 	Queue string // consumer.Spec.Key
 	Name  string // of the operation, for metrics
@@ -22,8 +22,8 @@ type Request struct {
 	Here func(ctx context.Context) error
 	// Encode encodes the request for another gateway. If relayed, that gateway relays it to the owner.
 	Encode func(relayed bool) ([]byte, error)
-	// Answer handles the response of another gateway.
-	Answer func(response []byte) error
+	// Response handles the response of another gateway.
+	Response func(response []byte) error
 	// Lost is called if another gateway may have run the request but did not respond. It may be nil.
 	Lost func()
 	// Late handles a response that arrives after the caller has stopped waiting. If it is nil, such
@@ -110,13 +110,13 @@ func (h *Homes) send(ctx context.Context, r *Request, home members.Member, relay
 		}
 		return err
 	}
-	return r.Answer(response)
+	return r.Response(response)
 }
 
 // cutOff reports whether a gateway may be running but unreachable from here: the last connection attempt failed, and
 // not with "connection refused".
 func (h *Homes) cutOff(m members.Member) bool {
-	err := h.conns.Trouble(m.Peer)
+	err := h.conns.LastError(m.Peer)
 	return err != nil && !errors.Is(err, syscall.ECONNREFUSED)
 }
 
@@ -126,7 +126,7 @@ func (h *Homes) cutOff(m members.Member) bool {
 func (h *Homes) relay(home members.Member) (members.Member, bool) {
 	all, self := h.cluster.Members()
 	for _, m := range all {
-		if m.ID != home.ID && m.ID != self && h.conns.Trouble(m.Peer) == nil {
+		if m.ID != home.ID && m.ID != self && h.conns.LastError(m.Peer) == nil {
 			return m, true
 		}
 	}

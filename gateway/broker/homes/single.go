@@ -24,7 +24,7 @@ func (alone) Home(string) (home members.Member, here, ok bool)  { return members
 func (alone) Mandate(string) bool                               { return true }
 func (alone) Members() (list []members.Member, self members.ID) { return nil, members.ID{} }
 func (alone) Others() []members.Member                          { return nil }
-func (alone) Next() int64                                       { return 0 }
+func (alone) Version() int64                                    { return 0 }
 func (alone) Changed() <-chan struct{}                          { return nil }
 func (alone) Suspect(members.ID)                                {}
 func (alone) Ready() error                                      { return nil }

@@ -107,5 +107,5 @@ func (w *worker) settledIn(ctx context.Context, queue *Target, steps []*step) (f
 
 // holdsNoCopy reports whether an error shows that no earlier attempt can have left the messages in the queue.
 func holdsNoCopy(err error) bool {
-	return errors.Is(err, partition.ErrTopicGone) || errors.As(err, new(*partition.RefusedError))
+	return errors.Is(err, partition.ErrTopicGone) || errors.As(err, new(*partition.RejectedError))
 }

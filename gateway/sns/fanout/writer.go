@@ -130,7 +130,7 @@ func (w *laneWriter) write(ctx context.Context, to *Target, steps []*step) (int,
 	err := lanes.Write(ctx, list)
 	// Only two rejections are final: an unacceptable record and a read-only topic. A permission error is retried,
 	// because the permission may be granted later.
-	if no, ok := errors.AsType[*partition.RefusedError](err); ok && (ydb.SettingsRefused(no.Err) || errors.Is(no.Err, partition.ErrRejected)) {
+	if no, ok := errors.AsType[*partition.RejectedError](err); ok && (ydb.SettingsRejected(no.Err) || errors.Is(no.Err, partition.ErrRejected)) {
 		return slices.IndexFunc(list, func(n partition.Numbered) bool { return n.Number == no.Number }), &relay.RejectedError{Reason: no.Err}
 	}
 	if err != nil {

@@ -98,7 +98,7 @@ func (o *source) Entries() (list []*fanout.Entry) {
 	}
 	// Check the topic last. If it was recreated meanwhile, the subscriptions just read may belong to the new
 	// topic.
-	if now, _, _ := o.s.entries.Look(o.topic.Name); now.Incarnation != o.topic.Incarnation {
+	if now, _, _ := o.s.entries.Cached(o.topic.Name); now.Incarnation != o.topic.Incarnation {
 		return nil
 	}
 	return list

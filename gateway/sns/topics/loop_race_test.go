@@ -27,7 +27,7 @@ func subscriptionLink() link {
 			return s.SNSRequest("Subscribe", teststack.SubscribeParams(from, to)...)
 		},
 		exists: func(s *teststack.Stack, from, to string) bool {
-			_, _, exists := s.Catalog.SNS().Look(entry.Subscription(from, to))
+			_, _, exists := s.Catalog.SNS().Cached(entry.Subscription(from, to))
 			return exists
 		},
 	}

@@ -94,7 +94,7 @@ func (m *metrics) collect(out chan<- prometheus.Metric, topic string, status *St
 		gauge(m.lag, float64(status.Lag.Messages))
 		gauge(m.age, status.Lag.Seconds)
 	}
-	gauge(m.failing, float64(min(1, len(status.Trouble))))
+	gauge(m.failing, float64(min(1, len(status.LastError))))
 }
 
 // DeliveryBytes returns the memory that the deliveries of this gateway hold.
@@ -108,7 +108,7 @@ func (s *Service) owned() []catalog.Queue {
 		if _, isCursor := s.CursorOf(sub.Topic, sub.Queue); !isCursor {
 			return routers[q.Incarnation] == nil
 		}
-		topic, _, ok := s.entries.Look(entry.Topic(sub.Topic))
+		topic, _, ok := s.entries.Cached(entry.Topic(sub.Topic))
 		if !ok {
 			return true
 		}

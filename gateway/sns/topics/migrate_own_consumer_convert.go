@@ -143,7 +143,7 @@ func (c *converter) advance(ctx context.Context, g *gate) error {
 	case d.Stage == entry.Cut && drained(d, view.Partitions):
 		return g.entries.EndConversion(ctx, g.sub)
 	}
-	return errors.Join(view.Troubles...)
+	return errors.Join(view.Errors...)
 }
 
 // drained reports whether the subscription's old consumer has processed every message below the cutover offsets.

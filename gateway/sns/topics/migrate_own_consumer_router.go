@@ -38,8 +38,8 @@ type parsedSettings struct {
 // newRouter returns nil if the subscription has been deleted.
 func (s *Service) newRouter(q *catalog.Queue) *router {
 	sub := subscriptionOf(*q)
-	topic, _, _ := s.entries.Look(entry.Topic(sub.Topic))
-	now, start, ok := s.entries.Look(q.Name)
+	topic, _, _ := s.entries.Cached(entry.Topic(sub.Topic))
+	now, start, ok := s.entries.Cached(q.Name)
 	if !ok || now.Incarnation != q.Incarnation {
 		return nil
 	}
@@ -51,7 +51,7 @@ func (s *Service) newRouter(q *catalog.Queue) *router {
 
 // entry returns the subscription's current entry, or false if it has been deleted.
 func (r *router) entry() (catalog.Queue, bool) {
-	q, _, ok := r.s.entries.Look(r.created.Name)
+	q, _, ok := r.s.entries.Cached(r.created.Name)
 	return q, ok && q.Incarnation == r.created.Incarnation
 }
 

@@ -71,8 +71,8 @@ type Status struct {
 	Outcomes map[string]int64 `json:"outcomes"`
 	// LastRejection is the most recent reason why a message did not reach the queue.
 	LastRejection string `json:"last_rejection"`
-	// Trouble explains why delivery is stalled, or why the lag is unknown.
-	Trouble string `json:"trouble"`
+	// LastError explains why delivery is stalled, or why the lag is unknown.
+	LastError string `json:"trouble"`
 }
 
 // Lag is the backlog of a subscription: the publications that it has not delivered or filtered yet.
@@ -109,7 +109,7 @@ func (s *Service) Overview(ctx context.Context, name string) (*Overview, error) 
 	if err := s.opts.Catalog.Await(ctx); err != nil {
 		return nil, err
 	}
-	q, _, ok := s.entries.Look(entry.Topic(name))
+	q, _, ok := s.entries.Cached(entry.Topic(name))
 	if !ok {
 		return nil, catalog.ErrNotFound
 	}
@@ -149,7 +149,7 @@ func (s *Service) statuses(ctx context.Context, subs []catalog.Queue, report fun
 			})
 			continue
 		}
-		topic, _, _ := s.entries.Look(entry.Topic(sub.Topic))
+		topic, _, _ := s.entries.Cached(entry.Topic(sub.Topic))
 		out.Consumer = topic.Consumer
 		out.Home = s.owner(&topic)
 		r, err := report()
@@ -173,7 +173,7 @@ func (out *Status) describe(r *Report, incarnation uint64, now time.Time, err er
 	status := r.Statuses[incarnation]
 	switch {
 	case r.LagError != "":
-		out.Trouble = "cannot count the backlog: " + r.LagError
+		out.LastError = "cannot count the backlog: " + r.LagError
 	case status != nil:
 		out.Lag = &Lag{Messages: status.Lag}
 		if !status.Oldest.IsZero() {
@@ -188,14 +188,14 @@ func (out *Status) describe(r *Report, incarnation uint64, now time.Time, err er
 func (out *Status) addOutcomes(status *fanout.Status) {
 	out.Outcomes = status.Outcomes
 	out.LastRejection = status.LastRejection
-	out.Trouble = cmp.Or(status.Failure, out.Trouble)
+	out.LastError = cmp.Or(status.Failure, out.LastError)
 }
 
 // describeOwnConsumer fills in the state of a legacy subscription with a dedicated YDB consumer.
 func (s *Service) describeOwnConsumer(ctx context.Context, q *catalog.Queue, out *Status) {
 	out.Home = s.owner(q)
 	if lag, err := s.lag(ctx, q, s.subscriptionSpec(q)); err != nil {
-		out.Trouble = "cannot count the backlog: " + err.Error()
+		out.LastError = "cannot count the backlog: " + err.Error()
 	} else {
 		out.Lag = &lag
 	}
@@ -210,7 +210,7 @@ func (s *Service) SubscriptionEntry(name string) (q catalog.Queue, spec consumer
 	if _, queue := entry.Split(name); queue == "" {
 		return q, spec, false
 	}
-	q, _, ok = s.entries.Look(name)
+	q, _, ok = s.entries.Cached(name)
 	return q, s.subscriptionSpec(&q), ok
 }
 

@@ -53,13 +53,13 @@ func TestExpiryDoesNotHideTheTroubleOfABlockedQueue(t *testing.T) {
 		for n := range 120 {
 			s.Publish(topic, "x")
 			testcheck.Elapse(time.Second)
-			if got := s.SubscriptionStatus("t", "q"); n > 15 && got.Trouble == "" {
+			if got := s.SubscriptionStatus("t", "q"); n > 15 && got.LastError == "" {
 				t.Fatalf("there is no trouble after %d s, with the outcomes %v", n, got.Outcomes)
 			}
 		}
 		testcheck.Elapse(2 * time.Minute)
-		if got := s.SubscriptionStatus("t", "q"); got.Outcomes["expired"] != 120 || got.Trouble != "" {
-			t.Errorf("outcomes %v, trouble %q; want 120 expired and no trouble", got.Outcomes, got.Trouble)
+		if got := s.SubscriptionStatus("t", "q"); got.Outcomes["expired"] != 120 || got.LastError != "" {
+			t.Errorf("outcomes %v, trouble %q; want 120 expired and no trouble", got.Outcomes, got.LastError)
 		}
 	})
 }

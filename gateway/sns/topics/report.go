@@ -23,7 +23,7 @@ type Report struct {
 // subscriptions. Otherwise it waits until that subscription has processed the SNS messages up
 // to the given offsets, by partition, or until ctx ends.
 func (s *Service) Report(ctx context.Context, name string, subscription uint64, published map[int64]int64) *Report {
-	q, _, ok := s.entries.Look(name)
+	q, _, ok := s.entries.Cached(name)
 	if !ok {
 		return new(Report)
 	}

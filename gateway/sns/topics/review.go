@@ -129,7 +129,7 @@ func (s *Service) reviewChanged(names []string) {
 	var lost []string
 	hasOwnConsumers := len(s.routers()) > 0
 	for _, name := range names {
-		q, _, exists := s.entries.Look(entry.Topic(name))
+		q, _, exists := s.entries.Cached(entry.Topic(name))
 		if exists && s.reviewTopic(&q) {
 			lost = append(lost, q.Name)
 		}
@@ -167,7 +167,7 @@ func (s *Service) reviewTopic(q *catalog.Queue) (lost bool) {
 	}
 
 	s.opts.Consumer.Queue(spec)
-	if now, _, _ := s.entries.Look(q.Name); now.Incarnation != q.Incarnation { // the topic was deleted meanwhile
+	if now, _, _ := s.entries.Cached(q.Name); now.Incarnation != q.Incarnation { // the topic was deleted meanwhile
 		s.opts.Consumer.Forget(q.Topic, q.Consumer, q.Incarnation)
 	}
 	return lost

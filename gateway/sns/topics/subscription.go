@@ -42,7 +42,7 @@ func (s *Service) Subscribe(ctx context.Context, topic, queue string, attributes
 	}
 	name := entry.Subscription(topic, queue)
 	shared := func() error {
-		if _, _, exists := s.entries.Look(name); exists {
+		if _, _, exists := s.entries.Cached(name); exists {
 			return nil
 		}
 		return s.checkSharedTopics(topic, queue, attributes)

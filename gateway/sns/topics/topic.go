@@ -34,7 +34,7 @@ func NameOf(entryName string) (string, bool) {
 // perGroup returns the consumer.Spec.PerGroup of the SNS topic with the given entry name.
 func (s *Service) perGroup(entryName string) func() bool {
 	return func() bool {
-		q, _, ok := s.entries.Look(entryName)
+		q, _, ok := s.entries.Cached(entryName)
 		return !ok || sns.TopicSettingsOf(q.Attributes).DeduplicationPerGroup
 	}
 }

@@ -32,7 +32,7 @@ func TestSNSEntriesAreNotQueues(t *testing.T) {
 			t.Errorf("queues: %q", names)
 		}
 		for _, name := range []string{topic.Entry.Name, "sqsgate/sns/orders", "events@sqsgate-sns-" + sub.ID} {
-			_, listed := s.Catalog.Look(name)
+			_, listed := s.Catalog.Cached(name)
 			if _, err := s.Catalog.Get(t.Context(), name); err == nil || listed || s.Catalog.Has(name) {
 				t.Errorf("%s is a queue", name)
 			}

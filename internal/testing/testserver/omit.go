@@ -29,7 +29,7 @@ func OmitMessages(c *topicd.Control, prefix string, omit func(offset int64, data
 				batch.MessageData = slices.DeleteFunc(batch.MessageData, omitted)
 			}
 		}
-		return topicd.Fault{Answer: response}
+		return topicd.Fault{Response: response}
 	})
 }
 

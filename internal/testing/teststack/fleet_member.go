@@ -52,7 +52,7 @@ func (f *Fleet) start(name string, opts Options) *FleetMember {
 
 	opts.Join = func(conn *ydb.Conn) *homes.Homes {
 		m.Cluster = f.join(conn, id, address, peer)
-		handOff := func(queue string) []byte { return gateway.HandOffRequest(queue, m.Cluster.Next()) }
+		handOff := func(queue string) []byte { return gateway.HandOffRequest(queue, m.Cluster.Version()) }
 		h := homes.New(m.Cluster, conns, handOff, peer.Logger, nil)
 		t.Cleanup(h.Close)
 		return h

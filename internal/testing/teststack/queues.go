@@ -100,7 +100,7 @@ func GroupInShard(s, n int) string {
 
 // IsLoaded reports whether the gateway has the state of a queue in memory.
 func IsLoaded(s *Stack, name string) bool {
-	q, _ := s.Catalog.Look(name)
+	q, _ := s.Catalog.Cached(name)
 	return s.Consumer.Open(consumer.Spec{Topic: q.Topic, Consumer: q.Consumer, Incarnation: q.Incarnation})
 }
 
@@ -114,10 +114,10 @@ func (s *Stack) WantNeverLoaded(name string) {
 
 // CatalogEntry returns the catalog's entry of a queue, SNS topic or subscription.
 func (s *Stack) CatalogEntry(name string) catalog.Queue {
-	if q, _, ok := s.Catalog.SNS().Look(name); ok {
+	if q, _, ok := s.Catalog.SNS().Cached(name); ok {
 		return q
 	}
-	q, _ := s.Catalog.Look(name)
+	q, _ := s.Catalog.Cached(name)
 	return q
 }
 

@@ -81,7 +81,7 @@ func (s *Stack) SubscriptionStatus(topic, queue string) topics.Status {
 func (s *Stack) WantDeliveries(topic, queue string, delivered, filtered, deadLettered, dropped int64) {
 	s.T.Helper()
 	want := map[string]int64{"delivered": delivered, "filtered": filtered, "dead_lettered": deadLettered, "dropped": dropped, "expired": 0}
-	if got := s.SubscriptionStatus(topic, queue); !maps.Equal(got.Outcomes, want) || *got.Lag != (topics.Lag{}) || got.Trouble != "" {
-		s.T.Errorf("%s: outcomes %v, lag %v, trouble %q; want %v", queue, got.Outcomes, got.Lag, got.Trouble, want)
+	if got := s.SubscriptionStatus(topic, queue); !maps.Equal(got.Outcomes, want) || *got.Lag != (topics.Lag{}) || got.LastError != "" {
+		s.T.Errorf("%s: outcomes %v, lag %v, trouble %q; want %v", queue, got.Outcomes, got.Lag, got.LastError, want)
 	}
 }

@@ -21,7 +21,7 @@ func (c *GatewaysCommand) Run(ctx context.Context, streams Streams) error {
 	if err != nil {
 		return err
 	}
-	if !list.Several {
+	if !list.ClusterMode {
 		_, err := fmt.Fprintln(streams.Stdout, "The gateway is standalone: it was started without --peer-listen.")
 		return err
 	}
@@ -32,13 +32,13 @@ func (c *GatewaysCommand) Run(ctx context.Context, streams Streams) error {
 		if g.Self {
 			name += " (this one)"
 		}
-		_, _ = fmt.Fprintf(out, "%s\t%s\t%d\t%s\n", name, human.Escaped(g.Address), g.Queues, orDash(g.Trouble))
+		_, _ = fmt.Fprintf(out, "%s\t%s\t%d\t%s\n", name, human.Escaped(g.Address), g.Queues, orDash(g.LastError))
 	}
 	if err := out.Flush(); err != nil {
 		return err
 	}
-	if list.Trouble != "" {
-		_, err = fmt.Fprintf(streams.Stdout, "warning: %s\n", human.Escaped(list.Trouble))
+	if list.LastError != "" {
+		_, err = fmt.Fprintf(streams.Stdout, "warning: %s\n", human.Escaped(list.LastError))
 	}
 	return err
 }

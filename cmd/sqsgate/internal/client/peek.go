@@ -251,8 +251,8 @@ func printMessage(out *bytes.Buffer, m *admin.Message) {
 func describeBody(b *admin.Body) string {
 	text := fmt.Sprintf("%d bytes", b.Size)
 	switch {
-	case b.Trouble != "":
-		text += " as stored; " + b.Trouble
+	case b.LastError != "":
+		text += " as stored; " + b.LastError
 	case b.Encoding != "" && b.Encoding != "base64":
 		text += fmt.Sprintf(", decompressed from %d bytes of %s", b.StoredSize, b.Encoding)
 	}

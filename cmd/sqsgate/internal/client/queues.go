@@ -41,7 +41,7 @@ func (c *QueuesCommand) Run(ctx context.Context, streams Streams) error {
 			return err
 		}
 		for _, q := range page.Queues {
-			_, _ = fmt.Fprintf(out, "%s\t%s\t%s\t%t\t%s\t%s\n", q.Name, q.Topic, orDash(q.Home), q.Open, depthColumns(q.Depth), human.Escaped(q.Trouble))
+			_, _ = fmt.Fprintf(out, "%s\t%s\t%s\t%t\t%s\t%s\n", q.Name, q.Topic, orDash(q.Home), q.Open, depthColumns(q.Depth), human.Escaped(q.LastError))
 		}
 		token = page.NextPageToken
 		if token == "" {
@@ -93,7 +93,7 @@ func printQueue(out io.Writer, name string, q *admin.Queue) {
 	for _, warning := range q.Warnings {
 		_, _ = fmt.Fprintf(out, "warning: %q\n", warning)
 	}
-	for _, problem := range q.Troubles {
+	for _, problem := range q.Errors {
 		_, _ = fmt.Fprintf(out, "error: %q\n", problem)
 	}
 

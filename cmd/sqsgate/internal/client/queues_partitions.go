@@ -29,7 +29,7 @@ func printPartitions(out io.Writer, q *admin.Queue) {
 		parents := strings.Trim(strings.ReplaceAll(fmt.Sprint(p.Parents), " ", ","), "[]")
 		_, _ = fmt.Fprintf(out, "%d\t%s\t%s\t%d\t%d\t%s\t%s\t%s\t%.0f\t%s\t%s\t%s\n", p.ID, parents, state, p.CommittedOffset, p.EndOffset,
 			countOrDash(p.Waiting), countOrDash(p.InFlight), countOrDash(p.Delayed), p.Write.BytesPerSecond, countOrDash(throttled),
-			human.Escaped(ownerColumn(q, p)), human.Escaped(p.Trouble))
+			human.Escaped(ownerColumn(q, p)), human.Escaped(p.LastError))
 	}
 
 	switch {

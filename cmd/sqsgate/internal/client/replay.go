@@ -66,11 +66,11 @@ func (c *ReplayCommand) await(ctx context.Context, streams Streams, r admin.Repl
 	status := newStatusLine(streams.Stderr)
 	lastError := ""
 	for catalog.TaskStatus(r.Status).Active() && err == nil {
-		if r.Trouble != lastError && r.Trouble != "" {
+		if r.LastError != lastError && r.LastError != "" {
 			status.clear()
-			_, _ = fmt.Fprintln(streams.Stderr, human.Line(r.Trouble))
+			_, _ = fmt.Fprintln(streams.Stderr, human.Line(r.LastError))
 		}
-		lastError = r.Trouble
+		lastError = r.LastError
 		status.show("Sent %s", sentCount(&r))
 		if !retry.Wait(ctx, replayPoll, nil) {
 			err = ctx.Err()
@@ -83,8 +83,8 @@ func (c *ReplayCommand) await(ctx context.Context, streams Streams, r admin.Repl
 		return fmt.Errorf("cannot follow the replay, which continues; use --status: %w", err)
 	}
 	_, _ = fmt.Fprintf(streams.Stdout, "The replay is %s. It sent %s to %s.\n", human.Line(r.Status), sentCount(&r), human.Line(r.To))
-	if r.Trouble != "" {
-		return errors.New(human.Line(r.Trouble))
+	if r.LastError != "" {
+		return errors.New(human.Line(r.LastError))
 	}
 	if catalog.TaskStatus(r.Status) != catalog.TaskCompleted && !c.Cancel {
 		return errors.New("the replay has ended before it sent all messages")

@@ -98,7 +98,7 @@ type source struct {
 func (s *source) Partitions(ctx context.Context) ([]series.Partition, error) {
 	var q struct {
 		Version    int      `json:"version"`
-		Troubles   []string `json:"troubles"`
+		Errors     []string `json:"troubles"`
 		Partitions []struct {
 			ID       int64 `json:"id"`
 			KeyRange struct {
@@ -118,7 +118,7 @@ func (s *source) Partitions(ctx context.Context) ([]series.Partition, error) {
 		return nil, s.c.strange(q.Version)
 	}
 	if len(q.Partitions) == 0 {
-		return nil, s.c.failed("no partitions reported for %s: %s", s.queue, strings.Join(q.Troubles, "; "))
+		return nil, s.c.failed("no partitions reported for %s: %s", s.queue, strings.Join(q.Errors, "; "))
 	}
 	out := make([]series.Partition, 0, len(q.Partitions))
 	for _, p := range q.Partitions {

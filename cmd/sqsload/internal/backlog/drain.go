@@ -173,7 +173,7 @@ func (d *drain) search(ctx context.Context) {
 }
 
 // succeeded reports whether a whole batch succeeded, and records its failures.
-func (d *drain) succeeded(ctx context.Context, action string, rejected []sqs.Refusal, err error) bool {
+func (d *drain) succeeded(ctx context.Context, action string, rejected []sqs.Rejection, err error) bool {
 	if err != nil {
 		d.failed(ctx, action, err)
 		return false

@@ -134,7 +134,7 @@ func (q *Queue) send(conn *sqs.Conn, first, n int) error {
 }
 
 // wholeBatch returns an error unless a batch call and all its entries succeeded.
-func wholeBatch(rejected []sqs.Refusal, err error) error {
+func wholeBatch(rejected []sqs.Rejection, err error) error {
 	if err == nil && len(rejected) > 0 {
 		return fmt.Errorf("an entry was rejected with %s", rejected[0].Code)
 	}

@@ -98,7 +98,7 @@ func (r *stallRun) postpone(ctx context.Context, conn *sqs.Conn, queue sqs.Queue
 	asked := time.Now()
 	timeout := max(r.firstDue.Sub(asked), r.lease) + jitter(h.id.Seq, maxPutOff)
 	timeout = timeout.Truncate(time.Second)
-	change := func() ([]sqs.Refusal, error) {
+	change := func() ([]sqs.Rejection, error) {
 		return conn.ChangeVisibilityBatch(queue, []sqs.Incoming{h.message}, timeout)
 	}
 	if r.persist(ctx, "ChangeMessageVisibilityBatch", change) {
@@ -117,7 +117,7 @@ func (r *stallRun) remove(ctx context.Context, conn *sqs.Conn, queue sqs.Queue, 
 		messages = append(messages, h.message)
 		r.ledger.Deleting(h.id)
 	}
-	if !r.persist(ctx, "DeleteMessageBatch", func() ([]sqs.Refusal, error) { return conn.DeleteBatch(queue, messages) }) {
+	if !r.persist(ctx, "DeleteMessageBatch", func() ([]sqs.Rejection, error) { return conn.DeleteBatch(queue, messages) }) {
 		return
 	}
 	r.mu.Lock()
@@ -133,7 +133,7 @@ func (r *stallRun) remove(ctx context.Context, conn *sqs.Conn, queue sqs.Queue, 
 
 // persist repeats a batch call until the server responds to it or the run ends. It reports whether all entries
 // succeeded.
-func (r *stallRun) persist(ctx context.Context, action string, call func() ([]sqs.Refusal, error)) bool {
+func (r *stallRun) persist(ctx context.Context, action string, call func() ([]sqs.Rejection, error)) bool {
 	for {
 		rejected, err := call()
 		failure := wholeBatch(rejected, err)

@@ -54,8 +54,8 @@ func aims() []report.Aim {
 	return []report.Aim{
 		{Name: "SendMessage", Scenario: string(load.Send), Want: 10_000},
 		{Name: "SendMessageBatch(10)", Scenario: string(load.SendBatch), Want: 50_000},
-		{Name: "lives, one by one", Scenario: string(load.Life), Want: 4_000},
-		{Name: "lives, in tens", Scenario: string(load.LifeBatch), Want: 20_000},
+		{Name: "lives, one by one", Scenario: string(load.Cycle), Want: 4_000},
+		{Name: "lives, in tens", Scenario: string(load.CycleBatch), Want: 20_000},
 	}
 }
 

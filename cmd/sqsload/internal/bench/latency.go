@@ -44,7 +44,7 @@ func (c *Command) distance(ctx context.Context, s *cli.Streams, b *report.Bench)
 	for _, latency := range []time.Duration{2 * time.Millisecond, 10 * time.Millisecond, 40 * time.Millisecond} {
 		err := c.withServer(ctx, func(server *process.Server) error {
 			for _, connections := range []int{64, 512} {
-				for _, scenario := range []load.Scenario{load.Send, load.Life} {
+				for _, scenario := range []load.Scenario{load.Send, load.Cycle} {
 					if err := c.distantRun(ctx, s, server, latency, scenario, connections, b); err != nil {
 						return err
 					}
@@ -71,7 +71,7 @@ func (c *Command) distantRun(ctx context.Context, s *cli.Streams, server *proces
 		return err
 	}
 	ceiling := float64(connections) / latency.Seconds()
-	if scenario == load.Life {
+	if scenario == load.Cycle {
 		ceiling /= 3 // calls per message
 	}
 	b.Distant = append(b.Distant, report.Distant{LatencyMS: cli.Milliseconds(latency), Ceiling: ceiling, Run: r})
@@ -85,7 +85,7 @@ func (c *Command) roundTrips(ctx context.Context, s *cli.Streams, b *report.Benc
 		b.RoundTrips = append(b.RoundTrips, report.RoundTrips{Operation: operation, LatencyMS: latency, Measured: ms / latency, Target: target})
 	}
 	return c.withServer(ctx, func(server *process.Server) error {
-		o, err := c.shortOptions(server, load.Life, roundTripConnections)
+		o, err := c.shortOptions(server, load.Cycle, roundTripConnections)
 		if err != nil {
 			return err
 		}

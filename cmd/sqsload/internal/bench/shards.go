@@ -61,7 +61,7 @@ func (c *Command) measureGateways(ctx context.Context, s *cli.Streams, row *repo
 		gateways[i] = g
 		o.Others = others
 	}
-	o.Scenario = load.LifeBatch
+	o.Scenario = load.CycleBatch
 	o.Warmup = c.Warmup
 	o.Duration = c.Duration
 	o.FIFO = row.FIFO

@@ -15,9 +15,9 @@ import (
 func (c *Command) single(ctx context.Context, s *cli.Streams, b *report.Bench) error {
 	for _, row := range []report.Single{
 		{Scenario: string(load.Send), InMemory: true},
-		{Scenario: string(load.Life), InMemory: true},
+		{Scenario: string(load.Cycle), InMemory: true},
 		{Scenario: string(load.Send)},
-		{Scenario: string(load.Life)},
+		{Scenario: string(load.Cycle)},
 	} {
 		var flags []string
 		if row.InMemory {

@@ -6,9 +6,9 @@ import "sqsgate/cmd/sqsload/load"
 func CanonicalScenario(name string) load.Scenario {
 	switch name {
 	case "cycle":
-		return load.Life
+		return load.Cycle
 	case "cycle-batch":
-		return load.LifeBatch
+		return load.CycleBatch
 	}
 	return load.Scenario(name)
 }

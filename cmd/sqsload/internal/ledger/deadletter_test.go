@@ -64,7 +64,7 @@ func TestDeadLetters(t *testing.T) {
 			Result{Sent: 1, Received: 1, DeadLettered: 1, CameBack: 1},
 		},
 		"although the send was rejected": {
-			func(l *Ledger) { l.Refused(id); l.DeadLettered(id, at(12)) },
+			func(l *Ledger) { l.Rejected(id); l.DeadLettered(id, at(12)) },
 			Result{Rejected: 1, Received: 1, DeadLettered: 1, Unsent: 1},
 		},
 	} {

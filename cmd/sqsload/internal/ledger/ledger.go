@@ -76,8 +76,8 @@ func (l *Ledger) Sent(id ID) { l.producers[id.Producer].note(id, sent) }
 // Unsure records an unconfirmed send.
 func (l *Ledger) Unsure(id ID) { l.producers[id.Producer].note(id, unconfirmed) }
 
-// Refused records a send that the server rejected.
-func (l *Ledger) Refused(id ID) { l.producers[id.Producer].note(id, rejected) }
+// Rejected records a send that the server rejected.
+func (l *Ledger) Rejected(id ID) { l.producers[id.Producer].note(id, rejected) }
 
 // Foreign records a received message that the run did not send.
 func (l *Ledger) Foreign() { l.producers[0].count(func(r *Result) { r.Foreign++ }) }

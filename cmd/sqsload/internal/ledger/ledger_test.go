@@ -83,10 +83,10 @@ func TestRules(t *testing.T) {
 		},
 		"a refused send is there": {
 			func(s story) {
-				s.Refused(message0(0))
+				s.Rejected(message0(0))
 				s.receive(1, 2, message0(0))
 				s.receive(3, 4, message0(1))
-				s.Refused(message0(1))
+				s.Rejected(message0(1))
 			},
 			Result{Received: 2, Rejected: 2, Unsent: 2},
 		},

@@ -11,7 +11,7 @@ import (
 type Trace struct {
 	Producer int    `json:"producer"`
 	Sent     []byte `json:"sent,omitempty"` // acknowledged
-	Refused  []byte `json:"refused,omitempty"`
+	Rejected []byte `json:"refused,omitempty"`
 	Received []byte `json:"received,omitempty"`
 	Clean    []byte `json:"clean,omitempty"` // received once by this process, and deleted while its lease lasted
 }
@@ -26,7 +26,7 @@ func (l *Ledger) Keep() {
 // Traces returns what was seen of each producer.
 func (l *Ledger) Traces() (out []Trace) {
 	for i := range l.producers {
-		if t := l.producers[i].trace(i); len(t.Sent)+len(t.Refused)+len(t.Received) > 0 {
+		if t := l.producers[i].trace(i); len(t.Sent)+len(t.Rejected)+len(t.Received) > 0 {
 			out = append(out, t)
 		}
 	}
@@ -46,7 +46,7 @@ func (p *producer) trace(number int) Trace {
 			for _, f := range []struct {
 				what state
 				into *[]byte
-			}{{sent, &t.Sent}, {rejected, &t.Refused}, {received, &t.Received}, {clean, &t.Clean}} {
+			}{{sent, &t.Sent}, {rejected, &t.Rejected}, {received, &t.Received}, {clean, &t.Clean}} {
 				if m.state&f.what != 0 {
 					set(f.into, seq)
 				}
@@ -106,16 +106,16 @@ type joined struct {
 }
 
 func (j *joined) add(t Trace) error {
-	if count(j.sent, t.Sent, true) > 0 || count(j.rejected, t.Refused, true) > 0 {
+	if count(j.sent, t.Sent, true) > 0 || count(j.rejected, t.Rejected, true) > 0 {
 		return fmt.Errorf("%w: two instances sent the same messages", errShare)
 	}
 	j.shared += count(j.received, t.Received, true)
 	j.twice += count(j.clean, t.Clean, true)
-	j.unsent += count(t.Refused, t.Received, true)
+	j.unsent += count(t.Rejected, t.Received, true)
 	for _, f := range []struct {
 		into *[]byte
 		from []byte
-	}{{&j.sent, t.Sent}, {&j.rejected, t.Refused}, {&j.received, t.Received}, {&j.clean, t.Clean}} {
+	}{{&j.sent, t.Sent}, {&j.rejected, t.Rejected}, {&j.received, t.Received}, {&j.clean, t.Clean}} {
 		if more := len(f.from) - len(*f.into); more > 0 {
 			*f.into = append(*f.into, make([]byte, more)...)
 		}

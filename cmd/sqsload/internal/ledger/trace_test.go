@@ -63,13 +63,13 @@ func TestJoin(t *testing.T) {
 			Result{Sent: 1, Received: 1, Deleted: 2, Again: 1},
 		},
 		"refused, and another has it": {
-			func(s story) { s.Refused(message0(0)) },
+			func(s story) { s.Rejected(message0(0)) },
 			func(s story) { s.receive(1, 2, message0(0)) },
 			Result{Received: 1, Rejected: 1, Unsent: 1},
 		},
 		"refused, and the sender has it": {
 			func(s story) {
-				s.Refused(message0(0))
+				s.Rejected(message0(0))
 				s.receive(1, 2, message0(0))
 			},
 			func(s story) { s.send(other(0, -1)) },

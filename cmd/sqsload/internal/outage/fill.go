@@ -163,7 +163,7 @@ func connect(ctx context.Context, endpoint sqs.Endpoint) (conn *sqs.Conn, closeC
 }
 
 // wholeBatch returns an error unless a batch call and all its entries succeeded.
-func wholeBatch(rejected []sqs.Refusal, err error) error {
+func wholeBatch(rejected []sqs.Rejection, err error) error {
 	if err == nil && len(rejected) > 0 {
 		return fmt.Errorf("an entry was rejected with %s", rejected[0].Code)
 	}

@@ -33,9 +33,9 @@ func (v *View) Entry(name string) (Entry, bool) {
 	return e, ok
 }
 
-// Look returns the queue and reports whether it is in the catalog. Unlike Get, it reads only memory. It does not find
+// Cached returns the queue and reports whether it is in the catalog. Unlike Get, it reads only memory. It does not find
 // an external topic that is not yet recorded as a queue, and the creation of the queue may be incomplete.
-func (v *View) Look(name string) (Queue, bool) {
+func (v *View) Cached(name string) (Queue, bool) {
 	canonical, _, _, err := v.names.Parse(name)
 	if err != nil {
 		return Queue{}, false

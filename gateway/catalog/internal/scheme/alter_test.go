@@ -87,7 +87,7 @@ func TestAlterRetriesAreBounded(t *testing.T) {
 			calls := 0
 			control.Intercept(func(topicd.Passing) topicd.Fault {
 				calls++
-				return topicd.Fault{Answer: &Ydb_Topic.AlterTopicResponse{Operation: &Ydb_Operations.Operation{
+				return topicd.Fault{Response: &Ydb_Topic.AlterTopicResponse{Operation: &Ydb_Operations.Operation{
 					Ready: true, Status: Ydb.StatusIds_PRECONDITION_FAILED, Issues: []*Ydb_Issue.IssueMessage{{Message: text}},
 				}}}
 			})

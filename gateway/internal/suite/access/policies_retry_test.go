@@ -95,8 +95,8 @@ func TestDeniedSubscriptionLagsByTwentySeconds(t *testing.T) {
 
 			status := s.SubscriptionStatus("t", "closed")
 			waiting := second - status.Outcomes["dead_lettered"]/perSecond
-			if waiting < min(second, 19) || waiting > 21 || status.Trouble == "" {
-				t.Fatalf("after %d s, the messages of %d s wait, with the trouble %q", second, waiting, status.Trouble)
+			if waiting < min(second, 19) || waiting > 21 || status.LastError == "" {
+				t.Fatalf("after %d s, the messages of %d s wait, with the trouble %q", second, waiting, status.LastError)
 			}
 		}
 

@@ -52,7 +52,7 @@ func TestOperatorRemovesAnOversizedMessage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			log := new(testcheck.Log)
-			opts := teststack.Options{Log: log, Consumer: func(o *consumer.Options) { o.MaxAnswerBytes = 64 << 10 }}
+			opts := teststack.Options{Log: log, Consumer: func(o *consumer.Options) { o.MaxResponseBytes = 64 << 10 }}
 			teststack.RunWithTasks(t, opts, log, func(t *testing.T, s *teststack.Stack) {
 				s.CreateQueue(queue, object{"FifoQueue": "true"})
 				copies := s.CreateQueue(target, object{"FifoQueue": "true"})

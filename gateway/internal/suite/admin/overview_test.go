@@ -75,7 +75,7 @@ func TestAdminListsQueues(t *testing.T) {
 	for range 4 {
 		var page admin.QueueList
 		fetch(t, web.Client(), web.URL+"/api/queues?prefix=dir/&limit=2&page_token="+token, http.StatusOK, &page)
-		if page.Version != 1 || len(page.Queues) > 2 || page.Trouble != "" {
+		if page.Version != 1 || len(page.Queues) > 2 || page.LastError != "" {
 			t.Errorf("page %+v", page)
 		}
 		for _, q := range page.Queues {
@@ -200,7 +200,7 @@ func TestAdminDescribesQueue(t *testing.T) {
 				got = describeQueue(t, web, name)
 				return got.State == admin.StateOpen && len(got.Partitions) == 3 && got.Counts == admin.QueueCounts{Waiting: 15, InFlight: 1, Complete: true}
 			})
-			if got.Version != 1 || got.FIFO != fifo || len(got.Troubles) != 0 || got.Attributes["VisibilityTimeout"] != "300" ||
+			if got.Version != 1 || got.FIFO != fifo || len(got.Errors) != 0 || got.Attributes["VisibilityTimeout"] != "300" ||
 				got.Attributes["MessageRetentionPeriod"] != "345600" || got.Tags["team"] != "a" || got.Topic != "/local/"+name ||
 				time.Since(time.UnixMilli(got.Time)) > time.Minute {
 				t.Errorf("%+v", got)
@@ -222,7 +222,7 @@ func TestAdminDescribesQueue(t *testing.T) {
 			sent := int64(0)
 			for _, p := range got.Partitions {
 				sent += p.Write.SentMessages
-				if !p.ServedHere || p.Owner != "sqsgate" || p.Trouble != "" || p.EndOffset > 0 && p.Write.BytesPerSecond == 0 {
+				if !p.ServedHere || p.Owner != "sqsgate" || p.LastError != "" || p.EndOffset > 0 && p.Write.BytesPerSecond == 0 {
 					t.Errorf("partition %+v", p)
 				}
 			}
@@ -278,7 +278,7 @@ func TestAdminOpensNothing(t *testing.T) {
 			s.DescribeQueue("orders")
 		}
 		want := admin.QueueCounts{Waiting: 1, Complete: true}
-		if got := s.DescribeQueue("orders"); got.State != admin.StateClosed || got.Counts != want || len(got.Troubles) != 0 {
+		if got := s.DescribeQueue("orders"); got.State != admin.StateClosed || got.Counts != want || len(got.Errors) != 0 {
 			t.Errorf("idle: %+v", got)
 		}
 		var list admin.QueueList
@@ -312,7 +312,7 @@ func describesProblems(t *testing.T, s *teststack.Stack) {
 	})
 	defer restore()
 	got := s.DescribeQueue("orders")
-	if len(got.Troubles) == 0 || !strings.Contains(got.Troubles[0], "/local/orders") || got.Counts.InFlight != 1 || got.Counts.Complete {
+	if len(got.Errors) == 0 || !strings.Contains(got.Errors[0], "/local/orders") || got.Counts.InFlight != 1 || got.Counts.Complete {
 		t.Errorf("the topic is not described: %+v", got)
 	}
 
@@ -321,20 +321,20 @@ func describesProblems(t *testing.T, s *teststack.Stack) {
 		_, err := s.Do(t.Context(), s.Request("ReceiveMessage", object{"QueueUrl": q}))
 		testcheck.Must(t, err)
 		got = s.DescribeQueue("orders")
-		return slices.ContainsFunc(got.Troubles, func(s string) bool { return strings.Contains(s, "lacks permissions") })
+		return slices.ContainsFunc(got.Errors, func(s string) bool { return strings.Contains(s, "lacks permissions") })
 	})
 	if got.Attributes["VisibilityTimeout"] != "300" || got.Counts.Complete || got.Partitions == nil {
 		t.Errorf("%+v", got)
 	}
 	var list admin.QueueList
 	s.AdminGetRemote("/api/queues", http.StatusOK, &list)
-	if !strings.Contains(list.Queues[0].Trouble, "lacks permissions") {
+	if !strings.Contains(list.Queues[0].LastError, "lacks permissions") {
 		t.Errorf("%+v", list)
 	}
 
 	restore()
 	testcheck.Eventually(t, 10*time.Second, "the trouble is over", func() bool {
 		got = s.DescribeQueue("orders")
-		return len(got.Troubles) == 0 && got.Counts == admin.QueueCounts{InFlight: 1, Complete: true}
+		return len(got.Errors) == 0 && got.Counts == admin.QueueCounts{InFlight: 1, Complete: true}
 	})
 }

@@ -105,11 +105,11 @@ func TestPeekDecodesBodiesWithinLimits(t *testing.T) {
 		{Text: "a\x1b\u009b", Size: 4, StoredSize: len(small.Data), Encoding: "gzip"},
 		{
 			Binary: bomb.Data[:5], Size: len(bomb.Data), StoredSize: len(bomb.Data), Truncated: true, Encoding: "gzip",
-			Trouble: `decoding "gzip" body: decoded body is too large: more than 8388608 bytes`,
+			LastError: `decoding "gzip" body: decoded body is too large: more than 8388608 bytes`,
 		},
 		{Text: "abcd", Size: 6, StoredSize: 6, Truncated: true},
 		{Binary: []byte("\xff\x00"), Size: 2, StoredSize: 2, Encoding: "base64"},
-		{Text: "abc", Size: 3, StoredSize: 3, Encoding: "10001", Trouble: `the gateway cannot decompress the encoding "10001"`},
+		{Text: "abc", Size: 3, StoredSize: 3, Encoding: "10001", LastError: `the gateway cannot decompress the encoding "10001"`},
 	}, got); diff != "" {
 		t.Errorf("bodies (-want +got):\n%s", diff)
 	}

@@ -59,7 +59,7 @@ func TestReplayMergesOnlyGapsWithoutAMatchingMessage(t *testing.T) {
 				s.AdminCall(http.MethodPost, start, new(admin.Replay))
 				r := s.AwaitReplay("q")
 				if tt.refused {
-					if r.Status != "FAILED" || r.Sent != 0 || !strings.Contains(r.Trouble, "shorter periods") {
+					if r.Status != "FAILED" || r.Sent != 0 || !strings.Contains(r.LastError, "shorter periods") {
 						t.Errorf("the replay is %+v, want it to fail before it sends", r)
 					}
 					return

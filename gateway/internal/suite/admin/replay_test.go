@@ -110,7 +110,7 @@ func TestReplayCountsWhatRetentionRemoved(t *testing.T) {
 		wantWarnings(t, s.PreviewReplay("q", "rate=1"), "ends within a minute, for 100 of the 100 messages")
 		s.AdminCall(http.MethodPost, "q/replays?all=true&rate=1&to=copies", new(admin.Replay))
 		r := s.AwaitReplay("q")
-		if r.Status != "FAILED" || r.Sent != 10 || r.Total != 100 || !strings.Contains(r.Trouble, "could not send 90 of its 100 messages") {
+		if r.Status != "FAILED" || r.Sent != 10 || r.Total != 100 || !strings.Contains(r.LastError, "could not send 90 of its 100 messages") {
 			t.Errorf("the replay is %+v", r)
 		}
 		s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/q/replay", "Sent 10 of 100 messages", "could not send 90")
@@ -190,7 +190,7 @@ func TestReplayRefusesASelectionThatItCannotRecord(t *testing.T) {
 		}
 
 		s.AdminCall(http.MethodPost, "q/replays?all=true&to=copies", new(admin.Replay))
-		if r := s.AwaitReplay("q"); r.Status != "FAILED" || r.Sent != 0 || !strings.Contains(r.Trouble, "shorter periods") {
+		if r := s.AwaitReplay("q"); r.Status != "FAILED" || r.Sent != 0 || !strings.Contains(r.LastError, "shorter periods") {
 			t.Errorf("the replay without a preview is %+v, want it to fail before it sends", r)
 		}
 	})

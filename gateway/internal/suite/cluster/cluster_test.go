@@ -198,11 +198,11 @@ func TestOverviewOfGateways(t *testing.T) {
 	for _, m := range f.All {
 		list, err := m.Server.Overview().Gateways(t.Context())
 		testcheck.Must(t, err)
-		if len(list.Gateways) != 2 || !list.Several || list.Trouble != "" || list.Gateways[0].Queues+list.Gateways[1].Queues != 20 || list.Gateways[0].Queues == 0 {
+		if len(list.Gateways) != 2 || !list.ClusterMode || list.LastError != "" || list.Gateways[0].Queues+list.Gateways[1].Queues != 20 || list.Gateways[0].Queues == 0 {
 			t.Errorf("%s says %+v", m.Name, list)
 		}
 		for _, g := range list.Gateways {
-			if g.Self != (g.Name == m.Name) || g.Trouble != "" {
+			if g.Self != (g.Name == m.Name) || g.LastError != "" {
 				t.Errorf("%s says %+v", m.Name, g)
 			}
 		}

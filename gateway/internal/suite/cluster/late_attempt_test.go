@@ -70,13 +70,13 @@ func (m lateMember) Changed() <-chan struct{} {
 
 func (m lateMember) Others() []members.Member { return []members.Member{memberNamed(m.other)} }
 
-func (lateMember) Next() int64 { return 0 }
+func (lateMember) Version() int64 { return 0 }
 
 func (lateMember) Suspect(members.ID) {}
 
 func (lateMember) Ready() error { return nil }
 
-func (lateMember) Trouble(string) error { return nil }
+func (lateMember) LastError(string) error { return nil }
 
 func (lateMember) Keep([]string) {}
 

@@ -51,7 +51,7 @@ func TestReceiveRecoversTheLeaseOfALostShard(t *testing.T) {
 		at, lost := f.ShardOwner("q.fifo", 0, 3), f.ShardOwner("q.fifo", 1, 3)
 		at.SendToShard(q, 1, 3, "first")
 		at.QueueAttributes(q)
-		queue, _ := at.Catalog.Look("q.fifo")
+		queue, _ := at.Catalog.Cached("q.fifo")
 		release := f.Control.HoldAcks(journal.FlatPath(teststack.StateRoot, "q.fifo", queue.Consumer, queue.Incarnation))
 		ask := object{"WaitTimeSeconds": 10, "AttributeNames": []string{"ApproximateReceiveCount"}}
 		var got []object

@@ -88,7 +88,7 @@ func TestJournalGrowsWithTheQueue(t *testing.T) {
 	} {
 		name := fmt.Sprint("q", i)
 		url := s.CreateQueue(name, c.attributes)
-		q, _ := s.Catalog.Look(name)
+		q, _ := s.Catalog.Cached(name)
 		described, err := (&journal.Topics{Topics: s.Conn.Topics()}).Describe(t.Context(), journal.FlatPath(teststack.StateRoot, name, q.Consumer, q.Incarnation))
 		testcheck.Must(t, err)
 		if len(described.GetPartitions()) != c.want {

@@ -21,7 +21,7 @@ import (
 // corruptShard appends garbage to the journal of a shard whose only partition has the shard's number.
 func corruptShard(s *teststack.Stack, name string, shard int64) {
 	s.T.Helper()
-	q, _ := s.Catalog.Look(name)
+	q, _ := s.Catalog.Cached(name)
 	path := s.JournalPath(name)
 	producer := journal.Key{Incarnation: q.Incarnation, Partition: shard}.Producer()
 	stream, _, err := ydb.OpenWriterWithin(s.T.Context(), time.Second, s.Conn.Topics(), path, shard, producer)

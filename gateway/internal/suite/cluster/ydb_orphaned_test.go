@@ -54,7 +54,7 @@ func unseen(topic string) func(topicd.Passing) topicd.Fault {
 			if err != nil {
 				return topicd.Fault{Err: err}
 			}
-			return topicd.Fault{Answer: &Ydb_Scheme.ListDirectoryResponse{
+			return topicd.Fault{Response: &Ydb_Scheme.ListDirectoryResponse{
 				Operation: &Ydb_Operations.Operation{Ready: true, Status: Ydb.StatusIds_SUCCESS, Result: empty},
 			}}
 		}
@@ -121,7 +121,7 @@ func TestConsumerReturns(t *testing.T) {
 				u := used(s, "orders@"+c.consumer)
 				s.Call("TagQueue", object{"QueueUrl": u, "Tags": object{"team": "a"}})
 				leased := s.Receive(u, object{"VisibilityTimeout": 3 * 3600})
-				before, _ := s.Catalog.Look("orders@" + c.consumer)
+				before, _ := s.Catalog.Cached("orders@" + c.consumer)
 				s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", DropConsumers: []string{c.consumer}})
 				for range 3 {
 					testcheck.Elapse(time.Minute)
@@ -132,7 +132,7 @@ func TestConsumerReturns(t *testing.T) {
 				}
 				c.restore(s)
 				testcheck.Elapse(70 * time.Minute) // past the removal of orphaned journals, without a request
-				if after, _ := s.Catalog.Look(before.Name); !cmp.Equal(before, after) {
+				if after, _ := s.Catalog.Cached(before.Name); !cmp.Equal(before, after) {
 					t.Error(cmp.Diff(before, after))
 				}
 				if got := s.Receive(u, nil); len(got) != 0 {
@@ -159,8 +159,8 @@ func TestDirectoryInPlaceOfATopic(t *testing.T) {
 		resp, err := s.Conn.Scheme().MakeDirectory(t.Context(), &Ydb_Scheme.MakeDirectoryRequest{Path: "/local/orders"})
 		testcheck.Must(t, ydb.Operation(resp.GetOperation(), err, nil))
 		testcheck.Elapse(5 * time.Minute)
-		if s.Catalog.Has("orders") || s.Catalog.Troubles() != nil {
-			t.Errorf("the queue is there; troubles: %v", s.Catalog.Troubles())
+		if s.Catalog.Has("orders") || s.Catalog.Errors() != nil {
+			t.Errorf("the queue is there; troubles: %v", s.Catalog.Errors())
 		}
 		testcheck.Elapse(65 * time.Minute)
 		if s.DescribeYDBTopic(journal) != nil {

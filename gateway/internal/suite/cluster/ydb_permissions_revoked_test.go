@@ -48,7 +48,7 @@ func TestPermissionsRevokedAndRestored(t *testing.T) {
 			if got.Status != http.StatusServiceUnavailable {
 				t.Fatalf("a receive is answered %d %s", got.Status, got.Body)
 			}
-			return errors.As(s.Catalog.Troubles(), &hidden)
+			return errors.As(s.Catalog.Errors(), &hidden)
 		})
 		if hidden.Topic != topic {
 			t.Errorf("hidden: %v", hidden)
@@ -58,7 +58,7 @@ func TestPermissionsRevokedAndRestored(t *testing.T) {
 			t.Fatal("the queue was orphaned")
 		}
 		restore()
-		testcheck.Eventually(t, 10*time.Second, "the queue is served", func() bool { return s.Catalog.Troubles() == nil })
+		testcheck.Eventually(t, 10*time.Second, "the queue is served", func() bool { return s.Catalog.Errors() == nil })
 		var got []object
 		testcheck.Eventually(t, 10*time.Second, "the message comes back", func() bool {
 			r, err := s.Do(t.Context(), s.Request("ReceiveMessage", object{"QueueUrl": q, "AttributeNames": []string{"All"}, "MaxNumberOfMessages": 10}))

@@ -127,15 +127,15 @@ func TestHiddenChangefeedIsNotOrphaned(t *testing.T) {
 				s.Call("GetQueueUrl", object{"QueueName": "orders/feed"})
 				restore := s.Control.Intercept(rejectBelow("/local/orders", methods...))
 				for range 5 {
-					if _, err := s.Catalog.Check(t.Context(), "orders/feed"); err == nil || s.Catalog.Troubles() == nil {
-						t.Fatalf("Check: %v; troubles: %v", err, s.Catalog.Troubles())
+					if _, err := s.Catalog.Check(t.Context(), "orders/feed"); err == nil || s.Catalog.Errors() == nil {
+						t.Fatalf("Check: %v; troubles: %v", err, s.Catalog.Errors())
 					}
 					testcheck.Elapse(time.Minute)
 				}
 				restore()
 				testcheck.Elapse(time.Minute)
-				if !s.Catalog.Has("orders/feed") || s.Catalog.Troubles() != nil {
-					t.Fatalf("the queue is not served again: %v", s.Catalog.Troubles())
+				if !s.Catalog.Has("orders/feed") || s.Catalog.Errors() != nil {
+					t.Fatalf("the queue is not served again: %v", s.Catalog.Errors())
 				}
 				testcheck.Must(t, s.Control.DropChangefeed("orders/feed"))
 				testcheck.Elapse(2 * time.Minute)

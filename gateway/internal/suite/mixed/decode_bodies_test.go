@@ -182,7 +182,7 @@ func TestDecodedResponseKeepsItsLimits(t *testing.T) {
 	t.Parallel()
 	records, forms := quotes(t, 7, 100<<10)
 	for name, limit := range map[string]func(*consumer.Options){
-		"size":   func(o *consumer.Options) { o.MaxAnswerBytes = 2 << 20 },
+		"size":   func(o *consumer.Options) { o.MaxResponseBytes = 2 << 20 },
 		"memory": func(o *consumer.Options) { o.MaxReceivedBytes = 1 << 20 },
 	} {
 		for _, suffix := range []string{"", ".fifo"} {
@@ -205,7 +205,7 @@ func TestShortVisibilityTimeoutDeadLettersNoUnseenMessage(t *testing.T) {
 	t.Parallel()
 	records, forms := quotes(t, 7, 100<<10)
 	for _, timeout := range []int{0, 1} {
-		teststack.Run(t, teststack.Options{Consumer: func(o *consumer.Options) { o.MaxAnswerBytes = 2 << 20 }}, func(t *testing.T, s *teststack.Stack) {
+		teststack.Run(t, teststack.Options{Consumer: func(o *consumer.Options) { o.MaxResponseBytes = 2 << 20 }}, func(t *testing.T, s *teststack.Stack) {
 			queue, _ := s.CreateWithDeadLetters("", 1)
 			s.Call("SetQueueAttributes", object{"QueueUrl": queue, "Attributes": object{"YdbDecodeBodies": "true"}})
 			s.WriteRecords("/local/jobs", 0, "", records...)
@@ -266,7 +266,7 @@ func TestMessageIsNotDeliveredAsStoredForLackOfMemory(t *testing.T) {
 func TestMessageThatFitsOnlyAsStoredArrivesAsStored(t *testing.T) {
 	t.Parallel()
 	records, _ := quotes(t, 1, 200<<10)
-	teststack.Run(t, teststack.Options{Consumer: func(o *consumer.Options) { o.MaxAnswerBytes = 1 << 20 }}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Consumer: func(o *consumer.Options) { o.MaxResponseBytes = 1 << 20 }}, func(t *testing.T, s *teststack.Stack) {
 		queue := s.CreateQueue("events", object{"YdbDecodeBodies": "true"})
 		s.WriteRecords("/local/events", 0, "", records...)
 		wantBatches(t, s, queue, []int{1}, []form{encodedForm("gzip", records[0].Data)})

@@ -46,7 +46,7 @@ func showShared(s *teststack.Stack, topic string) {
 		}
 		packed, err := anypb.New(&result)
 		testcheck.Must(s.T, err)
-		return topicd.Fault{Answer: &Ydb_Topic.DescribeTopicResponse{
+		return topicd.Fault{Response: &Ydb_Topic.DescribeTopicResponse{
 			Operation: &Ydb_Operations.Operation{Ready: true, Status: Ydb.StatusIds_SUCCESS, Result: packed},
 		}}
 	})

@@ -30,7 +30,7 @@ func addKafkaHeader(s *teststack.Stack, topic string) {
 				record.MetadataItems = append(record.MetadataItems, header)
 			}
 		}
-		return topicd.Fault{Answer: m}
+		return topicd.Fault{Response: m}
 	})
 }
 
@@ -55,7 +55,7 @@ func TestRecordsWithLargeHeadersAreNotCopied(t *testing.T) {
 		"a replay": func(s *teststack.Stack, q string, _ *testcheck.Log) string {
 			s.Drain(q)
 			s.AdminCall(http.MethodPost, source+"/replays?all=true&to="+target, new(admin.Replay))
-			return s.AwaitReplay(source).Trouble
+			return s.AwaitReplay(source).LastError
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

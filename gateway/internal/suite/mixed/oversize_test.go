@@ -79,7 +79,7 @@ func TestLargeMessages(t *testing.T) {
 func TestResponsesStayWithinTheirLimit(t *testing.T) {
 	t.Parallel()
 	const limit = 256 << 10
-	p := teststack.Options{Consumer: func(o *consumer.Options) { o.MaxAnswerBytes = limit }}
+	p := teststack.Options{Consumer: func(o *consumer.Options) { o.MaxResponseBytes = limit }}
 	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
 		q := s.CreateQueue("orders", nil)
 		fill := func() {

@@ -156,7 +156,7 @@ func TestWhatNativeYDBReads(t *testing.T) {
 		if len(want) > 0 {
 			t.Errorf("%v is not in the metadata", want)
 		}
-		q, _ := s.Catalog.Look("orders.fifo")
+		q, _ := s.Catalog.Cached("orders.fifo")
 		if sent["MessageId"] != codec.SaltedMessageID("/local", "/local/orders.fifo", q.IDSalt, 0, got[0].Offset) {
 			t.Errorf("message id %v is not that of the place in the topic", sent["MessageId"])
 		}

@@ -41,7 +41,7 @@ func wantReported(t *testing.T, s *teststack.Stack, queue, want string) {
 
 func wantNoStoredPeriod(s *teststack.Stack, queue string) {
 	s.T.Helper()
-	if q, _ := s.Catalog.Look(queue); q.Attributes[period] != "" {
+	if q, _ := s.Catalog.Cached(queue); q.Attributes[period] != "" {
 		s.T.Errorf("%s has stored the period %s", queue, q.Attributes[period])
 	}
 }

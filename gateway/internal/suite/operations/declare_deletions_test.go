@@ -206,7 +206,7 @@ func TestSuccessUndoesNoDeletion(t *testing.T) {
 	teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
 		testcheck.Must(t, declareAround(s, file, "CreateTopic", "late", func() { s.Call("DeleteQueue", object{"QueueUrl": "jobs"}) }))
 
-		if _, exists := s.Catalog.Look("jobs"); exists {
+		if _, exists := s.Catalog.Cached("jobs"); exists {
 			t.Error("the deleted queue exists, want it to stay deleted")
 		}
 	})
@@ -221,7 +221,7 @@ func TestDeniedPeriodUndoesNoDeletion(t *testing.T) {
 		denyAltering(s, "/local/q")
 
 		err := declareAround(s, file, "CreateTopic", "late", func() { s.Call("DeleteQueue", object{"QueueUrl": "jobs"}) })
-		if _, exists := s.Catalog.Look("jobs"); exists || !errors.Is(err, declare.ErrPeriodDenied) {
+		if _, exists := s.Catalog.Cached("jobs"); exists || !errors.Is(err, declare.ErrPeriodDenied) {
 			t.Errorf("got %v, and the deleted queue exists: %v; want ErrPeriodDenied, and no queue", err, exists)
 		}
 	})

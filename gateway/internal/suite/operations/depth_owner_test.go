@@ -34,7 +34,7 @@ func TestDepthIsCountedByTheOwner(t *testing.T) {
 		owner, others := f.Owner("orders")
 		count := func() {
 			wantAdminDepth(t, others[0].Stack, admin.QueueDepth{Waiting: 5, InFlight: 1, OldestAgeSeconds: 7})
-			q, _ := others[0].Catalog.Look("orders")
+			q, _ := others[0].Catalog.Cached("orders")
 			if d, err := others[0].Server.Console().Depth(t.Context(), &q); err != nil || d.Visible != 5 || d.Written != 7 {
 				t.Errorf("the console counts %+v, %v; want 5 visible of 7 written", d, err)
 			}

@@ -307,7 +307,7 @@ func (w *simulation) leave(m *teststack.FleetMember) {
 	}
 	closing, cancelClosing := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancelClosing()
-	m.Consumer.MoveAll(closing)
+	m.Consumer.HandOffAll(closing)
 	_ = m.Consumer.Close(closing) // a fault can keep it from saving its last checkpoints
 	w.kill(m)
 }

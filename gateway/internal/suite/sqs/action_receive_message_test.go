@@ -17,7 +17,7 @@ import (
 )
 
 func TestDiscardedResponseDoesNotCount(t *testing.T) {
-	little := func(o *gateway.Options) { o.MaxAnswerBytes = 1 << 20 }
+	little := func(o *gateway.Options) { o.MaxResponseBytes = 1 << 20 }
 	teststack.Run(t, teststack.Options{Gateway: little}, func(_ *testing.T, s *teststack.Stack) {
 		queue := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 		body := strings.Repeat("x", 1<<20)

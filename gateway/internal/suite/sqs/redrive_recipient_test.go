@@ -15,7 +15,7 @@ import (
 
 func depthOf(s *neighbors, queue string) consumer.Depth {
 	s.T.Helper()
-	q, _ := s.Catalog.Look(queue)
+	q, _ := s.Catalog.Cached(queue)
 	depth, err := s.Server.Console().Depth(s.T.Context(), &q)
 	testcheck.Must(s.T, err)
 	return depth
