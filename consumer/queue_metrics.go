@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // maxQueueMetrics bounds the queues with per-queue metrics. Metrics are reported for the first queues in order of topic and

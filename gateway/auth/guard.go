@@ -20,10 +20,10 @@ import (
 	"sqsgate/gateway/auth/sigv4"
 	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
 	"sqsgate/gateway/sns/fanout"
 	"sqsgate/internal/audit"
 	"sqsgate/internal/repeats"
+	"sqsgate/internal/sns/entry"
 )
 
 // maxGrants bounds the cache of allowed requests, Guard.granted.

@@ -14,7 +14,7 @@ import (
 	"sqsgate/gateway/auth/sigv4"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // KeyLimits are the resource limits of one access key. Zero means no limit.

@@ -6,7 +6,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // LastingWrite describes messages that the server will copy to a queue on a caller's behalf, because of a redrive

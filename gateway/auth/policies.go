@@ -10,9 +10,9 @@ import (
 	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
-	"sqsgate/gateway/sns/entry"
 	"sqsgate/gateway/sns/topics"
 	"sqsgate/internal/repeats"
+	"sqsgate/internal/sns/entry"
 )
 
 // Policies checks the policies of queues and SNS topics when they are set, and compiles the stored ones.

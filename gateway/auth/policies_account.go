@@ -7,7 +7,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // CheckAccount returns an error if the server's account differs from the one that the catalog has recorded, and an

@@ -8,7 +8,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/auth/policy"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // maxNamedPolicies bounds how many stored policies warnOfStored logs individually. Changing --account can

@@ -10,7 +10,7 @@ import (
 	"sqsgate/gateway/auth/policy"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // This file authorizes requests to queues and SNS topics that share a YDB topic, such as orders and orders@billing.

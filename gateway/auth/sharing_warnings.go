@@ -11,7 +11,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // This file warns of a Policy or RedrivePolicy that has unexpected effects because its YDB topic is shared, such as a

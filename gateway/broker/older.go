@@ -7,7 +7,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // AgeAbove looks for a pending message older than the limit in a queue or subscription, and returns its age, or 0 if

@@ -8,7 +8,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/partition"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // An SNS topic with a subscription stays loaded, so it never frees its sessions. Such topics must leave 1/sendShare of

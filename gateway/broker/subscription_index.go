@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // subscriptionIndex finds the SNS topics that a queue is subscribed to. The catalog orders subscriptions by

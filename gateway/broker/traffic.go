@@ -3,8 +3,8 @@ package broker
 import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
 	"sqsgate/gateway/traffic"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/partition"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/catalog"
-	snsentry "sqsgate/gateway/sns/entry"
+	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicd"
 )

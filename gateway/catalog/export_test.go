@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"sqsgate/gateway/catalog/internal/replica"
-	snsentry "sqsgate/gateway/sns/entry"
 	"sqsgate/internal/format"
+	snsentry "sqsgate/internal/sns/entry"
 )
 
 // SubscribeAsEarlierRelease stores a subscription without blocks of deliveries, as releases 0.3 and 0.4 did.

@@ -9,7 +9,7 @@ import (
 	"fmt"
 
 	"sqsgate/gateway/catalog/internal/replica"
-	snsentry "sqsgate/gateway/sns/entry"
+	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
 

@@ -13,9 +13,9 @@ import (
 	"sqsgate/gateway/catalog/internal/keylock"
 	"sqsgate/gateway/catalog/internal/replica"
 	"sqsgate/gateway/catalog/internal/scheme"
-	snsentry "sqsgate/gateway/sns/entry"
 	"sqsgate/internal/clock"
 	"sqsgate/internal/repeats"
+	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
 

@@ -13,15 +13,15 @@ import (
 	"sqsgate/gateway/catalog/internal/keylock"
 	"sqsgate/gateway/catalog/internal/replica"
 	"sqsgate/gateway/catalog/internal/scheme"
-	snsentry "sqsgate/gateway/sns/entry"
 	"sqsgate/internal/clock"
+	snsentry "sqsgate/internal/sns/entry"
 )
 
 // deletesAtOnce is how many subscriptions of a deleted SNS topic are cleaned up concurrently.
 const deletesAtOnce = 8
 
 // SNS gives access to the entries of SNS topics and subscriptions, which the Catalog's own lookups
-// and lists omit. Their names are those of package gateway/sns/entry. Catalog.Update and
+// and lists omit. Their names are those of package internal/sns/entry. Catalog.Update and
 // Catalog.SetTags accept them too.
 type SNS struct {
 	log      *replica.Log

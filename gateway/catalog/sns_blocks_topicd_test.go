@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"sqsgate/gateway/catalog"
-	snsentry "sqsgate/gateway/sns/entry"
+	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/testing/testcheck"
 )
 

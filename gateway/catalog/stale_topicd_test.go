@@ -19,7 +19,7 @@ import (
 	"google.golang.org/grpc"
 
 	"sqsgate/gateway/catalog"
-	snsentry "sqsgate/gateway/sns/entry"
+	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"

@@ -8,7 +8,7 @@ import (
 
 	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
-	snsentry "sqsgate/gateway/sns/entry"
+	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/topicd"
 )
 

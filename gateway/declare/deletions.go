@@ -9,7 +9,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // declareDespiteDeletions applies the declarations. If that fails after a client has deleted a queue or SNS topic that

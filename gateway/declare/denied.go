@@ -12,8 +12,8 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
 	"sqsgate/internal/retry"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // CheckPolicies validates the Policy attributes in the configuration as a server with the options o does. It

@@ -11,8 +11,8 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
 	"sqsgate/internal/clock"
+	"sqsgate/internal/sns/entry"
 )
 
 // An operator may raise MessageRetentionPeriod at run time to keep a backlog from expiring. This file prevents the next

@@ -13,7 +13,7 @@ import (
 	"sqsgate/gateway/pending"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // Review returns warnings about valid declarations: their conflicts with what o.Catalog has stored, the

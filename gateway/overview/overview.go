@@ -18,8 +18,8 @@ import (
 	"sqsgate/gateway/broker"
 	"sqsgate/gateway/broker/movetask"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
 	"sqsgate/gateway/sns/topics"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/partition"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
 

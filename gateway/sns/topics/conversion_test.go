@@ -18,8 +18,8 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer/journal"
-	"sqsgate/gateway/sns/entry"
 	"sqsgate/gateway/sns/topics"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/testing/testsize"

@@ -7,8 +7,8 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
 	"sqsgate/gateway/sns/fanout"
+	"sqsgate/internal/sns/entry"
 )
 
 // Spec returns the consumer.Spec of an SNS topic. That consumer deduplicates the messages of a FIFO

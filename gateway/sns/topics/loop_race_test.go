@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
 )

@@ -11,7 +11,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // ownConsumers returns the subscriptions whose names have the prefix and that still have a dedicated YDB consumer.

@@ -17,10 +17,10 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
 	"sqsgate/internal/ondemand"
 	"sqsgate/internal/repeats"
 	"sqsgate/internal/retry"
+	"sqsgate/internal/sns/entry"
 )
 
 const (

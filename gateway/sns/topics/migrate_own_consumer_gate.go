@@ -13,8 +13,8 @@ import (
 
 	"sqsgate/consumer/relay"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
 	"sqsgate/internal/retry"
+	"sqsgate/internal/sns/entry"
 )
 
 // frozenPoll is how often a delivery that is paused for its subscription's migration checks whether it may continue.

@@ -12,10 +12,10 @@ import (
 
 	"sqsgate/consumer/relay"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
 	"sqsgate/gateway/sns/fanout"
 	"sqsgate/gateway/sns/notification"
 	"sqsgate/internal/retry"
+	"sqsgate/internal/sns/entry"
 )
 
 // router implements relay.Router for a legacy subscription with a dedicated YDB consumer.

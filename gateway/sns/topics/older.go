@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // PublishedBefore returns the publish time of a message that is older than limit and still pending for

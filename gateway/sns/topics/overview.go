@@ -12,8 +12,8 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
-	"sqsgate/gateway/sns/entry"
 	"sqsgate/gateway/sns/fanout"
+	"sqsgate/internal/sns/entry"
 )
 
 const countsAtOnce = 16

@@ -3,8 +3,8 @@ package topics
 import (
 	"context"
 
-	"sqsgate/gateway/sns/entry"
 	"sqsgate/gateway/sns/fanout"
+	"sqsgate/internal/sns/entry"
 )
 
 // Report is the state of a topic's subscriptions, as reported by the gateway that owns the topic. It is

@@ -2,7 +2,7 @@ package topics
 
 import (
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // Subscribers returns the queues that get a copy, through SNS, of each message written to a YDB topic. path is

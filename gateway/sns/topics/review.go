@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
 	"sqsgate/gateway/sns/fanout"
 	"sqsgate/internal/retry"
+	"sqsgate/internal/sns/entry"
 )
 
 // A review brings this gateway's deliveries in line with the catalog. After a change, it visits only the changed SNS

@@ -7,7 +7,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // Subscription is a subscription at one point in time. Its map is shared and must not be modified.

@@ -12,8 +12,8 @@ import (
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
-	"sqsgate/gateway/sns/entry"
 	"sqsgate/internal/retry"
+	"sqsgate/internal/sns/entry"
 )
 
 // An SNS topic with the YdbTopic attribute publishes every message that is sent to a queue on that YDB

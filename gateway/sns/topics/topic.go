@@ -7,7 +7,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 )
 
 // Topic is an SNS topic at one point in time. Its maps are shared and must not be modified.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
-	snsentry "sqsgate/gateway/sns/entry"
+	snsentry "sqsgate/internal/sns/entry"
 )
 
 // Deployment holds the settings that map queue names to topics and consumers. The catalog log stores names only, so all

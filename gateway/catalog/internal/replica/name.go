@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"sqsgate/gateway/catalog/internal/scheme"
-	snsentry "sqsgate/gateway/sns/entry"
+	snsentry "sqsgate/internal/sns/entry"
 )
 
 const (

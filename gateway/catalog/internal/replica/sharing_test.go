@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	snsentry "sqsgate/gateway/sns/entry"
+	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/testing/testcheck"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	snsentry "sqsgate/gateway/sns/entry"
+	snsentry "sqsgate/internal/sns/entry"
 )
 
 const (

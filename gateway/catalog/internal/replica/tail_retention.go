@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	snsentry "sqsgate/gateway/sns/entry"
+	snsentry "sqsgate/internal/sns/entry"
 )
 
 // Retentions returns the MessageRetentionPeriod of queues and subscriptions, for consumer.Options.Retention.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	snsentry "sqsgate/gateway/sns/entry"
+	snsentry "sqsgate/internal/sns/entry"
 )
 
 // SNSEntries returns the fully created SNS topics and subscriptions whose names have the prefix and sort after the given

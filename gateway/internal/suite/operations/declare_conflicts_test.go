@@ -13,8 +13,8 @@ import (
 	"sqsgate/gateway/auth"
 	"sqsgate/gateway/declare"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/gateway/sns/entry"
 	"sqsgate/internal/audit"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
 )

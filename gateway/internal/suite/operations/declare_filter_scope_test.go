@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
 )

@@ -10,7 +10,7 @@ import (
 
 	"sqsgate/gateway/declare"
 	"sqsgate/gateway/sns/declared"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/testing/testsize"

@@ -13,7 +13,7 @@ import (
 
 	"sqsgate/consumer/journal"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"sqsgate/gateway/sns/entry"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
 )

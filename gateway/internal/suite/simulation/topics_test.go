@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"sqsgate/codec"
-	"sqsgate/gateway/sns/entry"
 	"sqsgate/gateway/sns/topics"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
 	"sqsgate/partition"
