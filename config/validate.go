@@ -120,7 +120,7 @@ func (c Config) Resolved() (_ Config, err error) {
 // ResolvedTopicd fills in the defaults and validates the settings of `topicd`, which uses only Process and Topicd.
 func (c Config) ResolvedTopicd() (Config, error) {
 	c.Database = cmp.Or(c.Database, defaultDatabase)
-	c.Topics.WriteQuota = cmp.Or(c.Topics.WriteQuota, WriteQuotaEnforce)
+	c.Topics.WriteQuota = cmp.Or(c.Topics.WriteQuota, writeQuotaEnforce)
 	return c, cmp.Or(c.Topicd.validate(), c.rejectPlaceholders())
 }
 
@@ -150,7 +150,7 @@ func (t Topicd) validate() error {
 
 func (t Topics) validate() error {
 	switch t.WriteQuota {
-	case "", WriteQuotaOff, WriteQuotaEnforce:
+	case "", writeQuotaOff, writeQuotaEnforce:
 	default:
 		return invalid("topicd-write-quota", t.WriteQuota, "want off or enforce")
 	}

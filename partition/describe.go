@@ -186,7 +186,7 @@ func (t *topic) describeOnce(ctx context.Context) (described, error) {
 		}
 		infos[i] = Info{ID: p.ID, Active: p.Active, From: p.From, To: p.To, Parents: p.Parents, Children: p.Children}
 	}
-	m, err := NewMap(infos)
+	m, err := newMap(infos)
 	if err != nil {
 		return described{}, fmt.Errorf("describing %s: %w", t.path, err)
 	}

@@ -45,7 +45,7 @@ func TestFixedTopicSlices(t *testing.T) {
 		for i := range infos {
 			infos[i] = Info{ID: int64(n - 1 - i), Active: true}
 		}
-		m, err := NewMap(infos)
+		m, err := newMap(infos)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -66,7 +66,7 @@ func TestFixedTopicSlices(t *testing.T) {
 		{4, "7ffffffffffffffffffffffffffffffe", 2},
 		{4, "bffffffffffffffffffffffffffffffd", 3},
 	} {
-		if got, ok := fixed(c.n).ForHash(key(c.key)); !ok || got != c.want {
+		if got, ok := fixed(c.n).forHash(key(c.key)); !ok || got != c.want {
 			t.Errorf("n=%d %s: partition %d, want %d", c.n, c.key, got, c.want)
 		}
 	}
@@ -86,7 +86,7 @@ func TestFixedTopicAgreesWithDivision(t *testing.T) {
 		for i := range infos {
 			infos[i] = Info{ID: int64(10 * i), Active: true}
 		}
-		m, err := NewMap(infos)
+		m, err := newMap(infos)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -94,7 +94,7 @@ func TestFixedTopicAgreesWithDivision(t *testing.T) {
 		all := new(big.Int).Sub(new(big.Int).Lsh(big.NewInt(1), 128), big.NewInt(1))
 		slice := new(big.Int).Div(all, big.NewInt(int64(n)))
 		want := min(new(big.Int).Div(new(big.Int).SetBytes(h[:]), slice).Int64(), int64(n-1))
-		if got, _ := m.ForHash(h); got != 10*want {
+		if got, _ := m.forHash(h); got != 10*want {
 			t.Fatalf("partition %d, want %d", got, 10*want)
 		}
 	})
@@ -116,7 +116,7 @@ func TestMapErrors(t *testing.T) {
 		"empty range":  {{ID: 0, Active: true, To: a}, {ID: 1, Active: true, From: a, To: a}, {ID: 2, Active: true, From: a}},
 		"own ancestor": {{ID: 0, Parents: []int64{1}}, {ID: 1, Active: true, Parents: []int64{0}}},
 	} {
-		if _, err := NewMap(infos); !errors.Is(err, ErrMap) {
+		if _, err := newMap(infos); !errors.Is(err, ErrMap) {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}
@@ -126,22 +126,22 @@ func TestMapErrors(t *testing.T) {
 func TestMapIgnoresAChainThatIsNotInByteOrder(t *testing.T) {
 	thousand, twoThousand := []byte{0xE8, 0x03}, []byte{0xD0, 0x07}
 	infos := []Info{{ID: 0, Active: true, To: thousand}, {ID: 1, Active: true, From: thousand, To: twoThousand}, {ID: 2, Active: true, From: twoThousand}}
-	m, err := NewMap(infos)
+	m, err := newMap(infos)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for hash, want := range map[string]int64{"10": 0, "80": 1, "c0": 2} {
-		if got, _ := m.ForHash(key(hash)); got != want {
+		if got, _ := m.forHash(key(hash)); got != want {
 			t.Errorf("key %s: partition %d, want %d", hash, got, want)
 		}
 	}
-	if _, err := NewMap(infos[:2]); !errors.Is(err, ErrMap) {
+	if _, err := newMap(infos[:2]); !errors.Is(err, ErrMap) {
 		t.Errorf("a chain without its end: %v", err)
 	}
 }
 
 func TestMapAfterSplits(t *testing.T) {
-	m, err := NewMap([]Info{
+	m, err := newMap([]Info{
 		{ID: 0, Children: []int64{1, 2}},
 		{ID: 1, Active: true, To: []byte{0x80}, Parents: []int64{0}},
 		{ID: 2, Parents: []int64{0}, Children: []int64{3, 4}},
@@ -189,7 +189,7 @@ func topology(t *rapid.T) []Info {
 func TestMapPlacesEveryKeyOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		infos := topology(t)
-		m, err := NewMap(infos)
+		m, err := newMap(infos)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -206,7 +206,7 @@ func TestMapPlacesEveryKeyOnce(t *testing.T) {
 				owners = append(owners, i.ID)
 			}
 		}
-		got, ok := m.ForHash(h)
+		got, ok := m.forHash(h)
 		if !ok || len(owners) != 1 || owners[0] != got {
 			t.Fatalf("key %x: map says %d (%v), ranges say %v", h, got, ok, owners)
 		}
@@ -238,7 +238,7 @@ func TestMapNeverPanics(t *testing.T) {
 				Parents: rapid.SliceOfN(id, 0, 2).Draw(t, "parents"),
 			}
 		}), 0, 6).Draw(t, "infos")
-		if m, err := NewMap(infos); err == nil {
+		if m, err := newMap(infos); err == nil {
 			if _, ok := m.ForGroup("g"); !ok {
 				t.Fatal("a valid map does not place a group")
 			}
@@ -248,7 +248,7 @@ func TestMapNeverPanics(t *testing.T) {
 
 func TestProducerIDLiesInItsLane(t *testing.T) {
 	infos := []Info{{ID: 0, Active: true, To: []byte{0x30}}, {ID: 1, Active: true, From: []byte{0x30}, To: []byte{0x31}}, {ID: 2, Active: true, From: []byte{0x31}}}
-	m, err := NewMap(infos)
+	m, err := newMap(infos)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -273,7 +273,7 @@ func BenchmarkForGroup(b *testing.B) {
 	for i := range infos {
 		infos[i] = Info{ID: int64(i), Active: true}
 	}
-	m, err := NewMap(infos)
+	m, err := newMap(infos)
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -35,9 +35,9 @@ func (c *Control) SilenceAfter(method, scope string, n int) (undo func()) {
 	})
 }
 
-// OnOverdue calls report when a client keeps a stalled call or a silent stream open for limit after it
+// onOverdue calls report when a client keeps a stalled call or a silent stream open for limit after it
 // lost a request or a response. This finds waits without a deadline, even if nobody is blocked by them yet.
-func (c *Control) OnOverdue(limit time.Duration, report func(what string)) {
+func (c *Control) onOverdue(limit time.Duration, report func(what string)) {
 	c.OnOverdueBy(OverdueLimits{Read: limit, WriteOpening: limit, Other: limit}, report)
 }
 
@@ -50,7 +50,7 @@ type OverdueLimits struct {
 	Other        time.Duration
 }
 
-// OnOverdueBy reports overdue calls and streams as OnOverdue does, with a separate limit for each kind of loss.
+// OnOverdueBy reports overdue calls and streams as onOverdue does, with a separate limit for each kind of loss.
 func (c *Control) OnOverdueBy(limits OverdueLimits, report func(what string)) {
 	c.overdue.Store(&overdue{limits, report})
 }

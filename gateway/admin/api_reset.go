@@ -6,8 +6,8 @@ import (
 	"net/http"
 )
 
-// ResetResult is the response to POST /api/reset.
-type ResetResult struct {
+// resetResult is the response to POST /api/reset.
+type resetResult struct {
 	Version int `json:"version"`
 }
 
@@ -28,5 +28,5 @@ func (a *queueAPI) reset(ctx context.Context, r *http.Request) (any, error) {
 	if err := a.opts.Reset(ctx); err != nil {
 		return nil, &statusError{http.StatusServiceUnavailable, fmt.Sprintf("the reset is incomplete, and can be retried: %v", err)}
 	}
-	return ResetResult{Version: APIVersion}, nil
+	return resetResult{Version: APIVersion}, nil
 }

@@ -162,7 +162,7 @@ func (p *Preview) Consequences(format func(int64) string) (sentences []string) {
 	add(p.IsUpperBound(), "A message stays if it is in flight, or behind a message of its group that is in flight or skipped. "+
 		"In flight now: %d of the %d messages.", p.InFlight, p.Count)
 	add(p.action.Moves && p.Sourceless > 0, "Unless you choose a destination, %d of the %d messages will be skipped: %s.", p.Sourceless, p.Count, SkipNoSource)
-	add(p.action.Destructive && p.Affected() > 0, "%s", p.ReplayWarning(format))
+	add(p.action.Destructive && p.Affected() > 0, "%s", p.replayWarning(format))
 
 	exhausted := strconv.FormatInt(p.Exhausted, 10)
 	if p.Sourceless < p.Affected() { // The receive count of a dead letter includes the receives in its source queue.
@@ -174,9 +174,9 @@ func (p *Preview) Consequences(format func(int64) string) (sentences []string) {
 	return sentences
 }
 
-// ReplayWarning returns a text that tells the user which of the messages cannot be replayed once they are deleted. It
+// replayWarning returns a text that tells the user which of the messages cannot be replayed once they are deleted. It
 // returns "" if there are no messages. The given function formats milliseconds since 1970.
-func (p *Preview) ReplayWarning(format func(int64) string) string {
+func (p *Preview) replayWarning(format func(int64) string) string {
 	switch p.Unreplayable {
 	case p.Affected():
 		if p.Affected() == 0 {

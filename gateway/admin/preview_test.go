@@ -22,7 +22,7 @@ func TestPreviewSaysWhatCannotBeReplayed(t *testing.T) {
 		var p Preview
 		testcheck.Must(t, p.Add(&MessageList{Time: 100, ReplayableSince: 60}))
 		testcheck.Must(t, p.Add(&MessageList{Time: 105, Positions: "p", Messages: []Message{{Arrived: arrivals[0]}, {Arrived: arrivals[1]}}}))
-		if got := p.ReplayWarning(func(ms int64) string { return fmt.Sprint(ms) }); got != want {
+		if got := p.replayWarning(func(ms int64) string { return fmt.Sprint(ms) }); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

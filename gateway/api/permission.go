@@ -11,11 +11,11 @@ import (
 
 // Limits of a queue's Policy.
 const (
-	MaxPolicyStatements = 20
-	MaxPolicyPrincipals = 50 // of one statement
-	MaxPolicyConditions = 10 // of one statement
-	MaxPolicyActions    = 7  // of one statement
-	MaxLabelLength      = 80
+	maxPolicyStatements = 20
+	maxPolicyPrincipals = 50 // of one statement
+	maxPolicyConditions = 10 // of one statement
+	maxPolicyActions    = 7  // of one statement
+	maxLabelLength      = 80
 )
 
 // checkAccessPolicy performs the checks of a Policy that apply even if policies are not enforced.
@@ -33,20 +33,20 @@ func checkSyntaxAndLimits(text string) error {
 	switch n := len(p.Statements); {
 	case errors.Is(err, policy.ErrDocument):
 		return Errorf(InvalidAttributeValue, "Invalid value for the parameter %s.", AttrPolicy)
-	case n > MaxPolicyStatements:
-		return Errorf(OverLimit, "%d statements were found in the submitted policy, max allowed is %d", n, MaxPolicyStatements)
+	case n > maxPolicyStatements:
+		return Errorf(OverLimit, "%d statements were found in the submitted policy, max allowed is %d", n, maxPolicyStatements)
 	case err != nil && !onlyAmbiguous:
 		return Errorf(InvalidAttributeValue, "Invalid value for the parameter %s. Reason: %s.", AttrPolicy, err)
 	}
 	const over = "%d %s were found in a statement from the submitted policy, max allowed is %d"
 	for i := range p.Statements {
 		switch s := &p.Statements[i]; {
-		case s.Principals > MaxPolicyPrincipals:
-			return Errorf(OverLimit, over, s.Principals, "principals", MaxPolicyPrincipals)
-		case s.Actions > MaxPolicyActions:
-			return Errorf(OverLimit, over, s.Actions, "actions", MaxPolicyActions)
-		case s.Conditions > MaxPolicyConditions:
-			return Errorf(OverLimit, over, s.Conditions, "conditions", MaxPolicyConditions)
+		case s.Principals > maxPolicyPrincipals:
+			return Errorf(OverLimit, over, s.Principals, "principals", maxPolicyPrincipals)
+		case s.Actions > maxPolicyActions:
+			return Errorf(OverLimit, over, s.Actions, "actions", maxPolicyActions)
+		case s.Conditions > maxPolicyConditions:
+			return Errorf(OverLimit, over, s.Conditions, "conditions", maxPolicyConditions)
 		}
 	}
 	return nil
@@ -67,12 +67,12 @@ func CheckPermission(r *AddPermissionRequest) error {
 		return Missing("AWSAccountIds")
 	case len(r.Actions) == 0:
 		return Missing("Actions")
-	case len(r.Label) > MaxLabelLength || !simple(r.Label):
+	case len(r.Label) > maxLabelLength || !simple(r.Label):
 		return InvalidValue("Label", r.Label, "Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length.")
-	case len(r.Actions) > MaxPolicyActions:
-		return Errorf(OverLimit, "%d Actions were found, maximum allowed is %d.", len(r.Actions), MaxPolicyActions)
-	case len(r.Accounts) > MaxPolicyPrincipals:
-		return Errorf(OverLimit, "%d Principals were found, maximum allowed is %d.", len(r.Accounts), MaxPolicyPrincipals)
+	case len(r.Actions) > maxPolicyActions:
+		return Errorf(OverLimit, "%d Actions were found, maximum allowed is %d.", len(r.Actions), maxPolicyActions)
+	case len(r.Accounts) > maxPolicyPrincipals:
+		return Errorf(OverLimit, "%d Principals were found, maximum allowed is %d.", len(r.Accounts), maxPolicyPrincipals)
 	}
 	for _, action := range r.Actions {
 		if action != "*" && !slices.Contains(permitted(), action) {
@@ -108,8 +108,8 @@ func AddStatement(text, queueARN string, r *AddPermissionRequest) (string, error
 	if d.Index(r.Label) >= 0 {
 		return "", InvalidValue("Label", r.Label, "Already exists.")
 	}
-	if n := len(d.Statements) + 1; n > MaxPolicyStatements {
-		return "", Errorf(OverLimit, "%d Statements were found, maximum allowed is %d.", n, MaxPolicyStatements)
+	if n := len(d.Statements) + 1; n > maxPolicyStatements {
+		return "", Errorf(OverLimit, "%d Statements were found, maximum allowed is %d.", n, maxPolicyStatements)
 	}
 	d.Grant(r.Label, r.Accounts, "SQS", r.Actions, queueARN)
 	text = d.String()

@@ -84,7 +84,7 @@ func TestStatements(t *testing.T) {
 func TestStatementLimits(t *testing.T) {
 	policy := ""
 	var err error
-	for i := range MaxPolicyStatements {
+	for i := range maxPolicyStatements {
 		if policy, err = AddStatement(policy, queueARN, permission(fmt.Sprint("l", i), 1, "*")); err != nil {
 			t.Fatal(err)
 		}

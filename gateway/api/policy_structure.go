@@ -35,7 +35,7 @@ func (l *looseList) UnmarshalJSON(b []byte) error {
 // hasPolicyStructure reports whether a Policy has the basic structure. It does not check the length.
 func hasPolicyStructure(text string) bool {
 	d, err := policy.Decode(text)
-	if err != nil || len(d.Statements) == 0 || len(d.Statements) > MaxPolicyStatements {
+	if err != nil || len(d.Statements) == 0 || len(d.Statements) > maxPolicyStatements {
 		return false
 	}
 	if !slices.Contains([]string{"", policy.Version2008, policy.Version2012}, d.Version) {
@@ -54,7 +54,7 @@ func hasPolicyStructure(text string) bool {
 			conditions += len(keys)
 		}
 	}
-	return principals <= MaxPolicyPrincipals && conditions <= MaxPolicyConditions
+	return principals <= maxPolicyPrincipals && conditions <= maxPolicyConditions
 }
 
 func (s *looseStatement) valid() bool {
@@ -67,7 +67,7 @@ func (s *looseStatement) valid() bool {
 		return false
 	}
 	actions := slices.Concat(s.Action, s.NotAction)
-	return len(actions) <= MaxPolicyActions && !slices.ContainsFunc(actions, func(action string) bool {
+	return len(actions) <= maxPolicyActions && !slices.ContainsFunc(actions, func(action string) bool {
 		return action != "*" && !strings.HasPrefix(strings.ToLower(action), "sqs:")
 	})
 }

@@ -19,10 +19,10 @@ func (s *scaling) Headline() string {
 // Advice says why a throttled queue does not split, and what to do about it.
 func (s *scaling) Advice() string {
 	sentences := []string{s.remedy()}
-	if !s.Uneven() && !s.OneProducer() && !s.StaysBelowThreshold() {
+	if !s.uneven() && !s.OneProducer() && !s.staysBelowThreshold() {
 		sentences = append(sentences, "More partitions do not help if one message group or one producer causes the load.")
 	}
-	if s.AtMessageRate() {
+	if s.atMessageRate() {
 		sentences = append(sentences, "If senders get RequestThrottled, let them make fewer concurrent requests, or raise the gateway's fifo.throttle_wait.")
 	}
 	return strings.Join(sentences, " ")
@@ -32,7 +32,7 @@ func (s *scaling) remedy() string {
 	const moreKeys = "Use more message groups. Topic API writers need more producer IDs."
 
 	switch {
-	case s.Uneven():
+	case s.uneven():
 		return "A few message groups or producers cause the load. Other partitions have room. " + moreKeys
 	case s.Paused:
 		return "Autopartitioning of its topic is paused. Resume it in YDB."
@@ -46,14 +46,14 @@ func (s *scaling) remedy() string {
 		return "One message group or one producer causes the load, so its partition does not split. " + moreKeys
 	case s.thresholdRemedy() != "":
 		return s.thresholdRemedy()
-	case s.StaysBelowThreshold() && s.AtMessageRate():
+	case s.staysBelowThreshold() && s.atMessageRate():
 		return "One message group probably causes the load, so its partition does not split. Use more message groups. " +
 			"If many are busy, look for “cannot lower the split threshold” in the log of the queue's owner."
-	case s.StaysBelowThreshold():
+	case s.staysBelowThreshold():
 		return "The topic server accepts too few bytes for a split. Check its load and its quotas."
 	case s.Relieved:
 		return "Only a lasting load splits a partition, so raise YdbMinActivePartitions for bursts."
-	case s.AtMessageRate():
+	case s.atMessageRate():
 		return "The queue is adding partitions. A partition splits if its load stays above the message rate."
 	}
 	return "Wait for a split, or raise YdbPartitionWriteSpeedBytes. The queue is adding partitions."
@@ -69,10 +69,10 @@ func (*scaling) DrainRemedy() string {
 // queue at its message rate needs a threshold below its bytes.
 func (s *scaling) thresholdRemedy() string {
 	switch {
-	case s.BelowLowestThreshold():
+	case s.belowLowestThreshold():
 		return "The messages are too small for a split at this write speed. " +
 			"Lower YdbPartitionWriteSpeedBytes to about ten times the write rate that a busy partition shows after a minute of load."
-	case s.BelowForeignThreshold():
+	case s.belowForeignThreshold():
 		return "The messages are too small for a split, and the gateway does not manage this topic's threshold. " +
 			"In YDB, set up_utilization_percent to about half of the share of the write speed that a busy partition uses."
 	}

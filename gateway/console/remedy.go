@@ -21,8 +21,8 @@ const (
 	leastMessageBytes = 100
 )
 
-// Uneven reports whether the load is concentrated on a few keys, while another partition has room.
-func (s *scaling) Uneven() bool {
+// uneven reports whether the load is concentrated on a few keys, while another partition has room.
+func (s *scaling) uneven() bool {
 	crowded := float64(s.BusiestBytes) > crowdedRatio*s.BusiestShare*float64(s.Bytes)
 	return !s.JustSplit && crowded && s.BusiestBytes > unevenRatio*s.IdlestBytes
 }
@@ -41,25 +41,25 @@ func (s *scaling) OneProducer() bool {
 	return averageCoversWindow || s.heldBackFor >= max(s.SplitWindow, splitPatience)
 }
 
-// BelowLowestThreshold reports whether messages are too small to cause a partition split: even at its
+// belowLowestThreshold reports whether messages are too small to cause a partition split: even at its
 // messages-per-second limit, a partition writes fewer bytes than the lowest split threshold that the gateway can set.
-func (s *scaling) BelowLowestThreshold() bool {
-	return s.AtMessageRate() && !s.JustSplit && s.bytesAtMessageRate() < s.LowestSplitBytes
+func (s *scaling) belowLowestThreshold() bool {
+	return s.atMessageRate() && !s.JustSplit && s.bytesAtMessageRate() < s.LowestSplitBytes
 }
 
-// BelowForeignThreshold reports whether messages are too small to cause a partition split, even at the
+// belowForeignThreshold reports whether messages are too small to cause a partition split, even at the
 // messages-per-second limit, in a topic whose split threshold the gateway does not manage.
-func (s *scaling) BelowForeignThreshold() bool {
+func (s *scaling) belowForeignThreshold() bool {
 	managed := s.LowestSplitBytes > 0
-	return !managed && s.AtMessageRate() && !s.JustSplit && s.bytesAtMessageRate() < s.SplitBytes
+	return !managed && s.atMessageRate() && !s.JustSplit && s.bytesAtMessageRate() < s.SplitBytes
 }
 
-// StaysBelowThreshold reports whether sends have long been throttled although no partition writes enough bytes to split.
+// staysBelowThreshold reports whether sends have long been throttled although no partition writes enough bytes to split.
 //
 // If the messages-per-second limit throttles them, the gateway has not lowered the split threshold: either one hot
 // message group makes a split useless, or the change failed. Frequent short bursts look the same. If another limit
 // throttles them, the server accepts less than the configured write quota.
-func (s *scaling) StaysBelowThreshold() bool {
+func (s *scaling) staysBelowThreshold() bool {
 	return s.settled() && s.heldBackFor >= splitPatience && s.BusiestBytes < s.SplitBytes
 }
 

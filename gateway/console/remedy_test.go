@@ -33,8 +33,8 @@ func TestWhyAPartitionHasNotSplit(t *testing.T) {
 		}
 		tt.change(&s)
 
-		if s.OneProducer() != tt.oneProducer || s.StaysBelowThreshold() != tt.staysBelow || s.BelowLowestThreshold() {
-			t.Errorf("%s: one producer %t, stays below the threshold %t, below the lowest %t", name, s.OneProducer(), s.StaysBelowThreshold(), s.BelowLowestThreshold())
+		if s.OneProducer() != tt.oneProducer || s.staysBelowThreshold() != tt.staysBelow || s.belowLowestThreshold() {
+			t.Errorf("%s: one producer %t, stays below the threshold %t, below the lowest %t", name, s.OneProducer(), s.staysBelowThreshold(), s.belowLowestThreshold())
 		}
 	}
 }

@@ -76,9 +76,9 @@ func (s *scaling) LimitedByMessages() bool {
 	return s.MessageLimit > 0 && s.Messages*float64(s.ByteLimit()) >= float64(s.Bytes)*s.MessageLimit
 }
 
-// AtMessageRate reports whether the limit on messages per second throttles the queue. It uses the recorded cause of
+// atMessageRate reports whether the limit on messages per second throttles the queue. It uses the recorded cause of
 // recent rejections or delays. If there were none, it compares the measured rate with the limit.
-func (s *scaling) AtMessageRate() bool {
+func (s *scaling) atMessageRate() bool {
 	if s.HeldBack {
 		return s.ByMessageRate
 	}
@@ -92,7 +92,7 @@ func (s *scaling) AtMaximum() bool { return s.Active >= s.Max }
 // limits, to detect throttling of other gateways and Topic API writers.
 func (s *scaling) Throttled() bool {
 	atWriteSpeed := !s.WriteSpeedOff && s.WriteSpeed > 0 && float64(s.BusiestBytes) >= saturation*float64(s.WriteSpeed)
-	return s.HeldBack || atWriteSpeed || s.AtMessageRate()
+	return s.HeldBack || atWriteSpeed || s.atMessageRate()
 }
 
 // pressure returns a queue's sort key: its utilization of the message limit or the byte limit,

@@ -86,7 +86,7 @@ func TestRetentionOvertakesASlowReplay(t *testing.T) {
 	risks.AddExpiry(1, expiryMargin)
 	risks.AddExpiry(1001, expiryMargin+10_000)
 	risks.AddExpiry(2000, expiryMargin+100_000)
-	if risks != (ReplayRisks{Expiring: 1, MinRate: 101}) || !risks.Overtaken(100) || risks.Overtaken(101) || risks.Overtaken(0) {
+	if risks != (ReplayRisks{Expiring: 1, MinRate: 101}) || !risks.overtaken(100) || risks.overtaken(101) || risks.overtaken(0) {
 		t.Errorf("the risks are %+v", risks)
 	}
 }

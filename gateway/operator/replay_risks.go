@@ -32,9 +32,9 @@ func (r *ReplayRisks) AddExpiry(n, left int64) {
 	r.MinRate = max(r.MinRate, (n*1000+left-1)/left)
 }
 
-// Overtaken reports whether retention will remove messages before the replay reaches them. rate is in
+// overtaken reports whether retention will remove messages before the replay reaches them. rate is in
 // messages per second; 0 = unlimited.
-func (r *ReplayRisks) Overtaken(rate int) bool { return r.MinRate > int64(cmp.Or(rate, assumedRate)) }
+func (r *ReplayRisks) overtaken(rate int) bool { return r.MinRate > int64(cmp.Or(rate, assumedRate)) }
 
 // Warnings describes the risks of a replay in sentences. The result is never nil.
 func (r *ReplayRisks) Warnings(plan *ReplayPlan, rate int) []string {
@@ -46,7 +46,7 @@ func (r *ReplayRisks) Warnings(plan *ReplayPlan, rate int) []string {
 	}
 	warn(r.Expiring > 0, "The retention period has ended, or ends within a minute, for %d of the %d messages. "+
 		"The replay fails if they are removed before it reaches them. First raise the queue's YdbTopicRetentionSeconds or MessageRetentionPeriod, whichever ends sooner.", r.Expiring, plan.Count)
-	warn(r.Overtaken(rate), "Retention will overtake the replay unless it sends at least %d messages per second. "+
+	warn(r.overtaken(rate), "Retention will overtake the replay unless it sends at least %d messages per second. "+
 		"Raise the rate, or the queue's YdbTopicRetentionSeconds or MessageRetentionPeriod, whichever ends sooner.", r.MinRate)
 	warn(r.MaybeMoved > 0, "For %d of the %d messages, the queue no longer knows whether they were deleted or moved to another queue. "+
 		"They are sent in either case, so dead letters can be among them.", r.MaybeMoved, plan.Count)

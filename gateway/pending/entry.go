@@ -64,8 +64,8 @@ func (e *Entry) DeclaresSubscription(name string) bool {
 	return e != nil && slices.ContainsFunc(e.subscriptions, func(names [2]string) bool { return slices.Contains(names[:], name) })
 }
 
-// IsPending reports whether this gateway has yet to apply the entry.
-func (e *Entry) IsPending() bool { return e != nil && e.pendingUntil.Load() == stillPending }
+// isPending reports whether this gateway has yet to apply the entry.
+func (e *Entry) isPending() bool { return e != nil && e.pendingUntil.Load() == stillPending }
 
 // WasPending reports whether the entry is pending, or was so at some position after start.
 func (e *Entry) WasPending(start int64) bool { return e != nil && start < e.pendingUntil.Load() }
@@ -144,7 +144,7 @@ func (e *Entry) isWorthWaiting(need Need) bool {
 
 // lack names what a pending entry lacks to meet a need, or returns "".
 func (e *Entry) lack(need Need) string {
-	if !e.IsPending() {
+	if !e.isPending() {
 		return ""
 	}
 

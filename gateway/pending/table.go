@@ -162,7 +162,7 @@ func (t *Table) NoteFailure(cause error) {
 	}
 
 	for _, e := range t.entries {
-		if e.IsPending() && e.isComplete() {
+		if e.isPending() && e.isComplete() {
 			e.Settle()
 		}
 	}

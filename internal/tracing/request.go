@@ -47,8 +47,8 @@ func Begin(h http.Header) *Request {
 	return &Request{start: time.Now(), caller: contextOf(h)}
 }
 
-// AddWait records a completed wait.
-func (r *Request) AddWait(w Wait) {
+// addWait records a completed wait.
+func (r *Request) addWait(w Wait) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.waits) < maxWaits {
@@ -103,5 +103,5 @@ func (t *Timer) End(component, operation string, err error) {
 	if err != nil {
 		wait.Error = t.Request.ErrorCode(err)
 	}
-	t.Request.AddWait(wait)
+	t.Request.addWait(wait)
 }

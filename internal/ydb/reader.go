@@ -280,7 +280,7 @@ func (r *Reader) Read() (messages []Message, cost int64, err error) {
 		r.Processed()
 		r.watchdog.Waiting()
 		msg, err := receiveRead(r.stream)
-		if err := r.watchdog.Heard(err); err != nil {
+		if err := r.watchdog.heard(err); err != nil {
 			return nil, 0, err
 		}
 		switch {

@@ -41,7 +41,7 @@ func (r *Reader) watch(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClie
 			r.stallLimit.Store(int64(stallLimitOf(topic.GetPartitionWriteSpeedBytesPerSecond())))
 		}
 	})
-	r.watchdog = NewWatchdog(r.stream, WatchdogHooks{Probe: r.probe, Throttled: r.throttled, Cancel: r.abandon})
+	r.watchdog = newWatchdog(r.stream, watchdogHooks{Probe: r.probe, Throttled: r.throttled, Cancel: r.abandon})
 	if first := r.next.Load(); first < r.end {
 		r.firstData = time.AfterFunc(max(minFirstData, 2*opening), func() {
 			if r.next.Load() == first && ctx.Err() == nil {

@@ -61,25 +61,25 @@ type WantedTopic struct {
 	Keeps    []Keep
 }
 
-// TopicChoice is one combination of the alternative settings.
-type TopicChoice struct {
+// topicChoice is one combination of the alternative settings.
+type topicChoice struct {
 	Speed int64
 	Keep  Keep
 }
 
 // choices returns all combinations of retention setting and write speed, best first. Retention matters more than
 // write speed.
-func (t *WantedTopic) choices() []TopicChoice {
-	var all []TopicChoice
+func (t *WantedTopic) choices() []topicChoice {
+	var all []topicChoice
 	for _, k := range t.Keeps {
 		for _, speed := range t.Speeds {
-			all = append(all, TopicChoice{speed, k})
+			all = append(all, topicChoice{speed, k})
 		}
 	}
 	return all
 }
 
-func (t *WantedTopic) create(c TopicChoice) *Ydb_Topic.CreateTopicRequest {
+func (t *WantedTopic) create(c topicChoice) *Ydb_Topic.CreateTopicRequest {
 	req := proto.CloneOf(t.Request)
 	req.PartitionWriteSpeedBytesPerSecond, req.PartitionWriteBurstBytes = c.Speed, c.Speed
 	req.Consumers = append(req.Consumers, t.consumer(c.Keep))
@@ -94,7 +94,7 @@ func (t *WantedTopic) create(c TopicChoice) *Ydb_Topic.CreateTopicRequest {
 const defaultRetention = 24 * time.Hour
 
 // alter returns the request that gives an existing topic the settings that create would give a new one.
-func (t *WantedTopic) alter(c TopicChoice) *Ydb_Topic.AlterTopicRequest {
+func (t *WantedTopic) alter(c topicChoice) *Ydb_Topic.AlterTopicRequest {
 	created := t.create(c)
 	consumer := &Ydb_Topic.AlterConsumer{Name: t.Consumer, SetImportant: &c.Keep.Important}
 	if c.Keep.Availability > 0 {

@@ -18,7 +18,7 @@ const probeAfter = 5 * time.Second
 // Only time between the calls of Waiting and Heard counts as silence: a receiver that is busy elsewhere cannot see a
 // response.
 type Watchdog struct {
-	hooks    WatchdogHooks
+	hooks    watchdogHooks
 	timeouts *Timeouts
 
 	began   time.Time
@@ -28,13 +28,13 @@ type Watchdog struct {
 	mu     sync.Mutex
 	timer  *time.Timer // nil once stopped
 	probed time.Time   // when the last probe was sent
-	// throttled means that the response to the last probe was overdue and WatchdogHooks.Throttled attributed the
+	// throttled means that the response to the last probe was overdue and watchdogHooks.Throttled attributed the
 	// delay to a quota.
 	throttled bool
 }
 
-// WatchdogHooks connect a Watchdog to its stream. They must not block.
-type WatchdogHooks struct {
+// watchdogHooks connect a Watchdog to its stream. They must not block.
+type watchdogHooks struct {
 	// Probe is called after each period of silence. It sends a request that the server must respond
 	// to, or returns false to skip this period.
 	Probe func() bool
@@ -45,8 +45,8 @@ type WatchdogHooks struct {
 	Cancel func()
 }
 
-// NewWatchdog starts a Watchdog. The caller must call Stop.
-func NewWatchdog(stream grpc.ClientStream, hooks WatchdogHooks) *Watchdog {
+// newWatchdog starts a Watchdog. The caller must call Stop.
+func newWatchdog(stream grpc.ClientStream, hooks watchdogHooks) *Watchdog {
 	w := &Watchdog{hooks: hooks, timeouts: TimeoutsOf(stream), began: time.Now()}
 	w.waiting.Store(-1)
 	w.mu.Lock()
@@ -58,9 +58,9 @@ func NewWatchdog(stream grpc.ClientStream, hooks WatchdogHooks) *Watchdog {
 // Waiting is called before each receive.
 func (w *Watchdog) Waiting() { w.waiting.Store(int64(time.Since(w.began))) }
 
-// Heard is called after each receive, with its error. It returns that error, or ErrNoResponse if
+// heard is called after each receive, with its error. It returns that error, or ErrNoResponse if
 // the Watchdog caused it.
-func (w *Watchdog) Heard(err error) error {
+func (w *Watchdog) heard(err error) error {
 	w.waiting.Store(-1)
 	if err != nil && w.expired.Load() {
 		return ErrNoResponse

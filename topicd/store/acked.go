@@ -84,13 +84,13 @@ func (s *Store) checkAcked(acked uint64, recovered []string) error {
 	case s.round >= acked:
 		return nil
 	case len(recovered) == 0:
-		return &CorruptError{
+		return &corruptError{
 			File: s.opts.FS.PathJoin(s.opts.Dir, "*.log"),
 			Err: fmt.Errorf("batch %d was acknowledged, but the tables end at batch %d: the current write-ahead log is missing, or the MANIFEST is truncated",
 				acked, s.round),
 		}
 	default:
-		return &CorruptError{
+		return &corruptError{
 			File: recovered[len(recovered)-1],
 			Err: fmt.Errorf("batch %d was acknowledged, but the write-ahead log ends at batch %d: this file is truncated or corrupt, or a later log is missing",
 				acked, s.round),

@@ -70,7 +70,7 @@ func whole(t *testing.T, what, log string, files map[string][]byte, acked int64)
 	t.Helper()
 	fsys := disk(t, files)
 	s, err := Open(memOptions(fsys))
-	var corrupt *CorruptError
+	var corrupt *corruptError
 	if errors.As(err, &corrupt) {
 		if !strings.HasSuffix(corrupt.File, log) {
 			t.Errorf("%s: blames %s: %v", what, corrupt.File, err)

@@ -126,7 +126,7 @@ func TestBackupWithATornManifestDoesNotOpen(t *testing.T) {
 	_, verified := Verify(t.Context(), o)
 	_, opened := Open(o)
 	for _, err := range []error{verified, opened} {
-		if damaged, ok := errors.AsType[*CorruptError](err); !ok || damaged.File != "data/"+manifest {
+		if damaged, ok := errors.AsType[*corruptError](err); !ok || damaged.File != "data/"+manifest {
 			t.Errorf("got %v, want an error that names %s", err, manifest)
 		}
 	}

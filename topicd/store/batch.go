@@ -57,7 +57,7 @@ type Producer struct {
 
 // PutProducer stores the state of a producer on the partition.
 func (b *Batch) PutProducer(topic uint64, part uint32, id string, p Producer) {
-	value := []byte{FormatVersion}
+	value := []byte{formatVersion}
 	value = binary.AppendUvarint(value, uint64(p.SeqNo))
 	value = binary.AppendUvarint(value, uint64(p.WriteMs))
 	b.set(partitionKey(topic, kindProducer, part, id), value)
@@ -93,7 +93,7 @@ func (b *Batch) finish() {
 }
 
 func (b *Batch) putState(topic uint64, part uint32, s State) {
-	value := []byte{FormatVersion}
+	value := []byte{formatVersion}
 	value = binary.AppendUvarint(value, uint64(s.Start))
 	value = binary.AppendUvarint(value, uint64(s.End))
 	value = binary.AppendUvarint(value, uint64(s.WrittenMs))
@@ -106,7 +106,7 @@ func (b *Batch) putState(topic uint64, part uint32, s State) {
 // size.
 func (b *Batch) PutMark(topic uint64, part uint32, offset, bytes int64) {
 	b.busy.note(stateKey{topic, part})
-	b.set(markKey(topic, part, offset), binary.AppendUvarint([]byte{FormatVersion}, uint64(bytes)))
+	b.set(markKey(topic, part, offset), binary.AppendUvarint([]byte{formatVersion}, uint64(bytes)))
 }
 
 // DeleteMessages removes the messages and marks with offsets in [from, to) by range deletions. bytes is the size
@@ -137,7 +137,7 @@ func (b *Batch) PutDedup(topic uint64, part uint32, id DedupID, ms int64) {
 		b.ids = make(map[dedupKey]int64)
 	}
 	b.ids[dedupKey{topic, part, id}] = ms
-	b.set(partitionKey(topic, kindDedup, part, string(id[:])), binary.AppendUvarint([]byte{FormatVersion}, uint64(ms)))
+	b.set(partitionKey(topic, kindDedup, part, string(id[:])), binary.AppendUvarint([]byte{formatVersion}, uint64(ms)))
 }
 
 // DeleteDedup deletes a deduplication ID.
@@ -147,7 +147,7 @@ func (b *Batch) DeleteDedup(topic uint64, part uint32, id DedupID) {
 
 // PutCommit stores the committed offset of a consumer on the partition.
 func (b *Batch) PutCommit(topic uint64, part uint32, consumer string, offset int64) {
-	b.set(partitionKey(topic, kindCommit, part, consumer), binary.AppendUvarint([]byte{FormatVersion}, uint64(offset)))
+	b.set(partitionKey(topic, kindCommit, part, consumer), binary.AppendUvarint([]byte{formatVersion}, uint64(offset)))
 }
 
 // DeleteCommit deletes the committed offset of a consumer on the partition.
@@ -157,7 +157,7 @@ func (b *Batch) DeleteCommit(topic uint64, part uint32, consumer string) {
 
 // PutChoice stores the partition that a producer ID is bound to.
 func (b *Batch) PutChoice(topic uint64, producer string, part uint32) {
-	b.set(topicKey(topic, kindChoice, producer), binary.AppendUvarint([]byte{FormatVersion}, uint64(part)))
+	b.set(topicKey(topic, kindChoice, producer), binary.AppendUvarint([]byte{formatVersion}, uint64(part)))
 }
 
 // PutEntry stores a scheme entry under its path. The value is opaque to the store.
@@ -168,7 +168,7 @@ func (b *Batch) DeleteEntry(path string) { b.keep(b.b.Delete(entryKey(path), nil
 
 // PutCounter stores the last number given to a scheme entry.
 func (b *Batch) PutCounter(n uint64) {
-	b.set(counterKey(), binary.AppendUvarint([]byte{FormatVersion}, n))
+	b.set(counterKey(), binary.AppendUvarint([]byte{formatVersion}, n))
 }
 
 // DropTopic removes all data of the topic by one range deletion. bytes is the size of its messages' data.

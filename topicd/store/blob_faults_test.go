@@ -50,7 +50,7 @@ func TestBlobCorruptionWhileRunning(t *testing.T) {
 		for reader, read := range map[string]func(*testing.T, *Store){
 			"read": func(t *testing.T, s *Store) {
 				t.Helper()
-				if err := s.count(t.Context(), new(Report)); !errors.As(err, new(*CorruptError)) {
+				if err := s.count(t.Context(), new(Report)); !errors.As(err, new(*corruptError)) {
 					t.Errorf("reading all messages: %v", err)
 				}
 			},
@@ -60,7 +60,7 @@ func TestBlobCorruptionWhileRunning(t *testing.T) {
 				s, blob := sharedStore(t)
 				testcheck.Must(t, corruption(blob))
 				read(t, s)
-				var corrupt *CorruptError
+				var corrupt *corruptError
 				if err := awaitFailure(t, s); !errors.As(err, &corrupt) || corrupt.File != blob {
 					t.Errorf("the store failed with %v, want a DamagedError for %s", err, blob)
 				}
@@ -105,7 +105,7 @@ func TestBlobSizeIsAlwaysChecked(t *testing.T) {
 	testcheck.Must(t, s.Close())
 	for _, corruption := range []func(string) error{truncate(100_000), os.Remove} {
 		testcheck.Must(t, corruption(blob))
-		var corrupt *CorruptError
+		var corrupt *corruptError
 		if err := assertRejected(t, s.opts); !errors.As(err, &corrupt) || corrupt.File != blob {
 			t.Errorf("got %v, want a DamagedError for %s", err, blob)
 		}

@@ -22,7 +22,7 @@ const blobFooterBytes = 38
 
 var errChecksum = errors.New("checksum mismatch")
 
-// checkedFS finds corruption in blob files before pebble does, and passes it to fail as a *CorruptError.
+// checkedFS finds corruption in blob files before pebble does, and passes it to fail as a *corruptError.
 // Pebble panics if a blob file is missing or its footer is corrupt. For a corrupt block, it
 // neither names the file nor calls the event listener.
 type checkedFS struct {
@@ -61,7 +61,7 @@ func (c *checkedFS) openBlob(path string, opts ...vfs.OpenOption) (vfs.File, err
 }
 
 func (c *checkedFS) report(path string, cause error) error {
-	err := &CorruptError{File: path, Err: cause}
+	err := &corruptError{File: path, Err: cause}
 	c.fail(err)
 	return err
 }
@@ -134,7 +134,7 @@ func (s *Store) verifyBlob(path string, size int64, checksums bool) (err error) 
 	case err != nil:
 		return err
 	case info.Size() != size:
-		return &CorruptError{File: path, Err: fmt.Errorf("the file has %d bytes instead of %d", info.Size(), size)}
+		return &corruptError{File: path, Err: fmt.Errorf("the file has %d bytes instead of %d", info.Size(), size)}
 	case checksums:
 		return readBlocks(f, size)
 	default:

@@ -14,7 +14,7 @@ type ClockStep struct {
 
 // PutClockSteps replaces the clock steps of a partition.
 func (b *Batch) PutClockSteps(topic uint64, part uint32, steps []ClockStep) {
-	value := []byte{FormatVersion}
+	value := []byte{formatVersion}
 	for _, s := range steps {
 		value = binary.AppendUvarint(value, uint64(s.End))
 		value = binary.AppendUvarint(value, uint64(s.From))

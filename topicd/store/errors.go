@@ -23,14 +23,14 @@ var (
 	errTruncated = errors.New("the file is truncated")
 )
 
-// CorruptError reports a corrupt file of the store.
-type CorruptError struct {
+// corruptError reports a corrupt file of the store.
+type corruptError struct {
 	File string // path of the file, or of the data directory if no single file can be identified
 	Err  error
 }
 
-func (e *CorruptError) Error() string {
+func (e *corruptError) Error() string {
 	return fmt.Sprintf("topic store is corrupt: %s: %v", e.File, e.Err)
 }
 
-func (e *CorruptError) Unwrap() error { return e.Err }
+func (e *corruptError) Unwrap() error { return e.Err }

@@ -40,7 +40,7 @@ func (s *Store) checkGaps(recovered []string) error {
 			return fmt.Errorf("reading %s: %w", path, err)
 		}
 		if first > last+1 {
-			return &CorruptError{File: suspect, Err: fmt.Errorf("batches %d to %d are missing before %s", last+1, first-1, path)}
+			return &corruptError{File: suspect, Err: fmt.Errorf("batches %d to %d are missing before %s", last+1, first-1, path)}
 		}
 		last = max(last, end)
 		suspect = path

@@ -36,7 +36,7 @@ func (s *Store) loadHistory() error {
 	for found := it.First(); found; found = it.Next() {
 		key := it.Key()
 		if len(key) != runKeyLen {
-			return errors.Join(&CorruptError{File: s.opts.Dir, Err: fmt.Errorf("invalid key %x", key)}, it.Close())
+			return errors.Join(&corruptError{File: s.opts.Dir, Err: fmt.Errorf("invalid key %x", key)}, it.Close())
 		}
 		starts = append(starts, Position{Batch: binary.BigEndian.Uint64(key[1:]), Run: binary.BigEndian.Uint64(key[9:])})
 	}

@@ -27,9 +27,9 @@ func (s *Store) inspect(then func() error) (err error) {
 	}
 	defer func() {
 		// A torn MANIFEST is normal after a crash. If data is missing too, it is the likely cause.
-		var corrupt *CorruptError
+		var corrupt *corruptError
 		if torn != "" && errors.As(err, &corrupt) {
-			err = &CorruptError{File: torn, Err: fmt.Errorf("the file ends in the middle of a record, which may be the cause of: %s: %w", corrupt.File, corrupt.Err)}
+			err = &corruptError{File: torn, Err: fmt.Errorf("the file ends in the middle of a record, which may be the cause of: %s: %w", corrupt.File, corrupt.Err)}
 		}
 	}()
 	acked, err := s.readAcked()
@@ -42,7 +42,7 @@ func (s *Store) inspect(then func() error) (err error) {
 	po.ReadOnly = true
 	err = s.openDB(po)
 	if errors.Is(err, errNoStore) && acked > 0 {
-		return &CorruptError{File: s.opts.Dir, Err: fmt.Errorf("batch %d was acknowledged, but the database files are missing", acked)}
+		return &corruptError{File: s.opts.Dir, Err: fmt.Errorf("batch %d was acknowledged, but the database files are missing", acked)}
 	}
 	if err != nil {
 		return err
@@ -95,7 +95,7 @@ func (s *Store) checkEmpty() error {
 		return openError(s.opts.FS, s.opts.Dir, err)
 	}
 	if used {
-		return &CorruptError{File: s.opts.Dir, Err: errors.New("the store has data but no format version")}
+		return &corruptError{File: s.opts.Dir, Err: errors.New("the store has data but no format version")}
 	}
 	return nil
 }

@@ -128,7 +128,7 @@ func TestRestoringTheCorruptFile(t *testing.T) {
 			if tc.pattern {
 				want = filepath.Join(dir, tc.file)
 			}
-			var corrupt *CorruptError
+			var corrupt *corruptError
 			if err := assertRejected(t, Options{Dir: dir}); !errors.As(err, &corrupt) || corrupt.File != want {
 				t.Errorf("got %v, want a DamagedError for %s", err, want)
 			}
@@ -172,7 +172,7 @@ func TestGapsAreRejected(t *testing.T) {
 			path := filepath.Join(dir, tc.file)
 			original, err := os.ReadFile(path)
 			testcheck.Must(t, errors.Join(err, tc.corruption(path)))
-			var corrupt *CorruptError
+			var corrupt *corruptError
 			err = assertRejected(t, Options{Dir: dir})
 			if !errors.As(err, &corrupt) || corrupt.File != filepath.Join(dir, tc.named) || !strings.Contains(err.Error(), "batches 1 to 1 are missing") {
 				t.Errorf("got %v, want a gap that names %s", err, tc.named)
@@ -202,7 +202,7 @@ func TestOtherRejectionsChangeNothing(t *testing.T) {
 	}
 	for want, prepare := range map[string]func(*testing.T) Options{
 		ErrVersion.Error() + ": /": func(t *testing.T) Options {
-			return edit(t, func(s *Store) error { return s.db.Set(formatKey(), []byte{FormatVersion + 1}, nil) })
+			return edit(t, func(s *Store) error { return s.db.Set(formatKey(), []byte{formatVersion + 1}, nil) })
 		},
 		ErrVersion.Error() + ": pebble": func(t *testing.T) Options {
 			dir := copyStore(t, healthy)

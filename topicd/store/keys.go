@@ -5,8 +5,8 @@ import (
 	"math"
 )
 
-// FormatVersion is the version of keys and values that this package writes.
-const FormatVersion = 1
+// formatVersion is the version of keys and values that this package writes.
+const formatVersion = 1
 
 // Key spaces; see FORMAT.md.
 const (

@@ -8,7 +8,7 @@ import (
 )
 
 // markedVersion is the version of a store that is marked with a level. Its other keys and values are
-// those of FormatVersion. Releases that know no levels reject it, which is the purpose of the mark.
+// those of formatVersion. Releases that know no levels reject it, which is the purpose of the mark.
 const markedVersion = 2
 
 // RaiseLevel marks the store with the format level of the application that writes its messages,
@@ -30,7 +30,7 @@ func (s *Store) RaiseLevel(b *Batch, level uint32) error {
 // parseVersion returns the level in the value of the format key, which is 0 without a mark. ok is false
 // for a value that this package does not know.
 func parseVersion(value []byte) (level uint32, ok bool) {
-	if bytes.Equal(value, []byte{FormatVersion}) {
+	if bytes.Equal(value, []byte{formatVersion}) {
 		return 0, true
 	}
 	rest, marked := bytes.CutPrefix(value, []byte{markedVersion})
@@ -46,7 +46,7 @@ func parseVersion(value []byte) (level uint32, ok bool) {
 func (s *Store) checkVersion(value []byte) error {
 	level, ok := parseVersion(value)
 	if !ok {
-		return fmt.Errorf("%w: %s has version %v, but this program supports versions %d and %d", ErrVersion, s.opts.Dir, value, FormatVersion, markedVersion)
+		return fmt.Errorf("%w: %s has version %v, but this program supports versions %d and %d", ErrVersion, s.opts.Dir, value, formatVersion, markedVersion)
 	}
 	if s.opts.MaxLevel > 0 && level > s.opts.MaxLevel {
 		return fmt.Errorf("%w: %s has format level %d, but this program supports only levels up to %d; run a newer release, or restore a backup from before the upgrade",

@@ -16,7 +16,7 @@ import (
 
 // Open opens or creates the store in o.Dir.
 //
-// It fails with ErrLocked when the directory is in use, with a *CorruptError that names the file
+// It fails with ErrLocked when the directory is in use, with a *corruptError that names the file
 // when the store is corrupt, and with ErrVersion when a newer program wrote it. An existing store is
 // checked read-only first, so none of these errors changes the directory.
 func Open(o Options) (*Store, error) {
@@ -140,7 +140,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 				s.errorLog.report("pebble background error", err.Error())
 			},
 			DataCorruption: func(info pebble.DataCorruptionInfo) {
-				s.fail(&CorruptError{File: info.Path, Err: info.Details})
+				s.fail(&corruptError{File: info.Path, Err: info.Details})
 			},
 			BlobFileRewriteBegin: s.beginRewrite,
 			BlobFileRewriteEnd:   s.endRewrite,
@@ -191,7 +191,7 @@ func openError(fsys vfs.FS, dir string, err error) error {
 	case strings.Contains(err.Error(), "unknown format major version"): // pebble has no sentinel for it
 		return fmt.Errorf("%w: %w", ErrVersion, err)
 	default:
-		return &CorruptError{File: corruptFile(fsys, dir, err), Err: err}
+		return &corruptError{File: corruptFile(fsys, dir, err), Err: err}
 	}
 }
 
@@ -206,7 +206,7 @@ func environmental(err error) bool {
 func (s *Store) initialise() error {
 	version, err := s.get(formatKey())
 	if err == nil && version == nil {
-		err = s.db.Set(formatKey(), []byte{FormatVersion}, &pebble.WriteOptions{Sync: !s.inMemory()})
+		err = s.db.Set(formatKey(), []byte{formatVersion}, &pebble.WriteOptions{Sync: !s.inMemory()})
 	}
 	if err != nil {
 		return fmt.Errorf("writing the format version: %w", err)

@@ -23,7 +23,7 @@ func (s *Store) get(key []byte) ([]byte, error) {
 
 // numbers reads a small value: the version byte and n varints.
 func numbers(key, value []byte, n int) ([]int64, error) {
-	if len(value) == 0 || value[0] != FormatVersion {
+	if len(value) == 0 || value[0] != formatVersion {
 		return nil, fmt.Errorf("value of key %x has an unknown version", key)
 	}
 	c := cursor{rest: value[1:]}

@@ -97,7 +97,7 @@ func (s *Store) readAll(ctx context.Context, topic uint64, part uint32, st State
 			report.Bytes += int64(len(m.Data))
 		}
 		if len(msgs) == 0 || msgs[len(msgs)-1].Offset != next-1 {
-			return &CorruptError{File: s.opts.Dir, Err: fmt.Errorf("topic %d partition %d lacks the message at offset %d, although it ends at %d", topic, part, next, st.End)}
+			return &corruptError{File: s.opts.Dir, Err: fmt.Errorf("topic %d partition %d lacks the message at offset %d, although it ends at %d", topic, part, next, st.End)}
 		}
 	}
 	return nil

@@ -35,7 +35,7 @@ func TestVerify(t *testing.T) {
 	if err := os.WriteFile(tables[0], data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var corrupt *CorruptError
+	var corrupt *corruptError
 	if _, err := Verify(t.Context(), Options{Dir: dir}); !errors.As(err, &corrupt) || !strings.Contains(corrupt.File, filepath.Base(tables[0])) {
 		t.Errorf("a damaged table: %v", err)
 	}
@@ -55,7 +55,7 @@ func TestVerifyFindsHoles(t *testing.T) {
 	if err := errors.Join(s.db.Delete(messageKey(7, 0, 1234), nil), s.Close()); err != nil {
 		t.Fatal(err)
 	}
-	var corrupt *CorruptError
+	var corrupt *corruptError
 	if _, err := Verify(t.Context(), Options{Dir: dir}); !errors.As(err, &corrupt) || !strings.Contains(err.Error(), "lacks the message at offset 1234") {
 		t.Errorf("a missing message: %v", err)
 	}

@@ -112,7 +112,7 @@ func (s *Store) RemoveRestoreMark() error {
 // It also forgets the earlier runs. Contains is then false even for the positions within the copy, so that no client
 // continues with the former history. Call it before the first call of Position or Contains.
 func (s *Store) PutRestores(b *Batch, value []byte) {
-	b.set([]byte{spaceRestores}, append([]byte{FormatVersion}, value...))
+	b.set([]byte{spaceRestores}, append([]byte{formatVersion}, value...))
 
 	current := s.history.starts[len(s.history.starts)-1]
 	b.keep(b.b.DeleteRange([]byte{spaceRun}, runKey(current), nil))
@@ -125,7 +125,7 @@ func (s *Store) Restores() ([]byte, error) {
 	if err != nil || value == nil {
 		return nil, err
 	}
-	if len(value) == 0 || value[0] != FormatVersion {
+	if len(value) == 0 || value[0] != formatVersion {
 		return nil, fmt.Errorf("%w: the history of restores", ErrVersion)
 	}
 	return value[1:], nil

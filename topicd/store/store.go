@@ -67,7 +67,7 @@ type Store struct {
 func (s *Store) Failed() <-chan struct{} { return s.failed }
 
 // Err returns nil while the store works. After a failure it returns the cause, which wraps ErrFailed and, for
-// corruption, a *CorruptError.
+// corruption, a *corruptError.
 func (s *Store) Err() error {
 	select {
 	case <-s.failed:

@@ -45,7 +45,7 @@ func TestFailedSystemCallIsNoCorruption(t *testing.T) {
 			}
 			return
 		}
-		if _, corrupt := errors.AsType[*CorruptError](err); corrupt {
+		if _, corrupt := errors.AsType[*corruptError](err); corrupt {
 			t.Errorf("%v in %+v gives: %v", errno, *failed.Load(), err)
 		}
 	}

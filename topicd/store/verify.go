@@ -53,7 +53,7 @@ func checkManifest(fsys vfs.FS, dir string) (torn string, err error) {
 	path := fsys.PathJoin(dir, name)
 	data, err := readFile(fsys, path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", &CorruptError{File: path, Err: errMissing}
+		return "", &corruptError{File: path, Err: errMissing}
 	}
 	if err != nil {
 		return "", fmt.Errorf("reading %s: %w", path, err)
@@ -74,7 +74,7 @@ func checkManifest(fsys vfs.FS, dir string) (torn string, err error) {
 		good = r.Offset()
 	}
 	if good == 0 || anyChunk(data[good:], good) {
-		return "", &CorruptError{File: path, Err: errors.New("a record in the middle of the file is not readable")}
+		return "", &corruptError{File: path, Err: errors.New("a record in the middle of the file is not readable")}
 	}
 	return path, nil
 }
@@ -118,7 +118,7 @@ func currentManifest(fsys vfs.FS, dir string) (string, error) {
 		}
 	}
 	if name == "" && orphan != "" {
-		return "", &CorruptError{
+		return "", &corruptError{
 			File: fsys.PathJoin(dir, "marker.manifest.*"),
 			Err:  fmt.Errorf("the marker is missing, but %s exists", orphan),
 		}
@@ -155,7 +155,7 @@ func (s *Store) verifyFiles() error {
 			if err := s.verifyTable(path); environmental(err) {
 				return fmt.Errorf("reading %s: %w", path, err)
 			} else if err != nil {
-				return &CorruptError{File: path, Err: err}
+				return &corruptError{File: path, Err: err}
 			}
 		}
 	}
@@ -246,7 +246,7 @@ func (s *Store) verifyTopic(topic uint64) error {
 			last = messageOffset(it.Key())
 		}
 		if st.End > st.Start && last != st.End-1 {
-			corruption = &CorruptError{
+			corruption = &corruptError{
 				File: s.opts.Dir,
 				Err:  fmt.Errorf("topic %d partition %d ends at %d but its last message is %d", topic, part, st.End, last),
 			}

@@ -17,8 +17,8 @@ type Comparison struct {
 	Ratios  []Ratio   `json:"ratios"`
 }
 
-// ComparisonKind marks the JSON of a comparison.
-const ComparisonKind = "sqsload compare"
+// comparisonKind marks the JSON of a comparison.
+const comparisonKind = "sqsload compare"
 
 // Ratio is one result of the second endpoint divided by that of the first, over all rounds.
 type Ratio struct {
@@ -33,7 +33,7 @@ type Ratio struct {
 
 // NewComparison creates an empty comparison.
 func NewComparison(names [2]string) *Comparison {
-	return &Comparison{Kind: ComparisonKind, Version: 1, Names: names}
+	return &Comparison{Kind: comparisonKind, Version: 1, Names: names}
 }
 
 // Add adds a round.

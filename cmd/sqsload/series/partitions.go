@@ -93,8 +93,8 @@ func (f *partitionTree) split(parent, child int64, at float64) {
 	f.splits = append(f.splits, Split{At: at, Parent: parent, Children: []int64{child}})
 }
 
-// Unseen records that the partitions could not be read.
-func (r *Recorder) Unseen(err error) {
+// unseen records that the partitions could not be read.
+func (r *Recorder) unseen(err error) {
 	r.tree.mu.Lock()
 	defer r.tree.mu.Unlock()
 	r.tree.failure = err.Error()

@@ -59,7 +59,7 @@ func (w *Watcher) poll() {
 	switch {
 	case w.ctx.Err() != nil: // The run is over, so the poll may have been canceled.
 	case err != nil:
-		w.recorder.Unseen(err)
+		w.recorder.unseen(err)
 	default:
 		w.recorder.Observe(time.Now(), partitions)
 	}

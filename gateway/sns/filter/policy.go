@@ -13,8 +13,8 @@ import (
 
 // AWS's limits for one policy.
 const (
-	// MaxBytes is the size limit of a policy's text.
-	MaxBytes = 256 << 10
+	// maxBytes is the size limit of a policy's text.
+	maxBytes = 256 << 10
 
 	maxKeys           = 5   // leaf keys that must hold together; each alternative of $or counts separately
 	maxCombinations   = 150 // the product of values and nesting levels, summed over the alternatives
@@ -85,8 +85,8 @@ func ParseStored(text string, scope Scope) (*Policy, error) {
 }
 
 func decode(text string) (map[string]any, error) {
-	if len(text) > MaxBytes {
-		return nil, invalid("Filter policy is too large: %d bytes, at most %d", len(text), MaxBytes)
+	if len(text) > maxBytes {
+		return nil, invalid("Filter policy is too large: %d bytes, at most %d", len(text), maxBytes)
 	}
 	if !utf8.ValidString(text) {
 		return nil, invalid("failed to parse JSON. The text is not valid UTF-8")
@@ -195,7 +195,7 @@ func (p *parser) member(key string, value any, path string, level int) ([]branch
 
 	// Limit the total length of the paths, because a long key is repeated in the path of every key below it.
 	p.pathBytes += len(path) + len(key)
-	if p.pathBytes > 2*MaxBytes {
+	if p.pathBytes > 2*maxBytes {
 		return nil, cost{}, tooComplex()
 	}
 	path += key + "."

@@ -146,7 +146,7 @@ func TestParseAcceptsPoliciesAtTheLimits(t *testing.T) {
 		`{"a":[1,2,3],"$or":[{"b":[1,2,3,4,5,6]},{"c":[1,2,3,4],"$or":[{"d":[1,2,3,4]},{"e":[1,2,3,4,5,6,7]}]}]}`,
 		`{"a":[{"anything-but":[` + numbered(`%d`, 1000) + `]}]}`,
 		`{"a":[` + numbered(`{"wildcard":"%d*"}`, 10) + `]}`,
-		`{"a":["` + strings.Repeat("x", MaxBytes-10) + `"]}`,
+		`{"a":["` + strings.Repeat("x", maxBytes-10) + `"]}`,
 		nested(150),
 	} {
 		if p, err := Parse(policy, Body); p == nil || err != nil {

@@ -20,8 +20,8 @@ const (
 )
 
 const (
-	// MaxSessions limits the sessions of a node, and thereby the description of a semaphore. YDB allows a million.
-	MaxSessions = 10_000
+	// maxSessions limits the sessions of a node, and thereby the description of a semaphore. YDB allows a million.
+	maxSessions = 10_000
 	// overhead is what a session, a semaphore, a hold or a watch is charged in addition to its name and data, bytes.
 	overhead = 256
 )

@@ -112,11 +112,11 @@ func TestLimits(t *testing.T) {
 
 func TestSessionLimit(t *testing.T) {
 	h := newHarness(32 << 20)
-	for i := range Stream(MaxSessions + 1) {
+	for i := range Stream(maxSessions + 1) {
 		h.Start(h.now, i+1, nil)
 	}
 	events := h.flush()
-	if got := format(events[MaxSessions].Message.ProtoReflect()); len(h.sessions) != MaxSessions || got != "failure{PRECONDITION_FAILED}" {
+	if got := format(events[maxSessions].Message.ProtoReflect()); len(h.sessions) != maxSessions || got != "failure{PRECONDITION_FAILED}" {
 		t.Errorf("%d sessions, and then %s", len(h.sessions), got)
 	}
 }

@@ -70,8 +70,8 @@ func (n *Node) checkStart(now time.Time, s *session, req *Ydb_Coordination.Sessi
 		return badRequest("the protection key is longer than %d bytes", maxProtectionKey)
 	case s == nil && req.GetSessionId() != 0:
 		return errExpired()
-	case s == nil && len(n.sessions) >= MaxSessions:
-		return preconditionFailed("the node has %d sessions, which is the limit", MaxSessions)
+	case s == nil && len(n.sessions) >= maxSessions:
+		return preconditionFailed("the node has %d sessions, which is the limit", maxSessions)
 	case s != nil && req.GetSeqNo() < s.seqNo:
 		return status{Ydb.StatusIds_BAD_SESSION, "the sequence number is lower than that of an earlier attach"}
 	case s != nil && len(s.key) > 0 && subtle.ConstantTimeCompare(s.key, req.GetProtectionKey()) != 1:
