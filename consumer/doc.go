@@ -35,6 +35,10 @@ package consumer
 //	set aside    deferred: a delayed or blocked message, which loading continues past
 //	incarnation  a random number that distinguishes a queue from deleted queues of the same name
 //	blob         YDB's unit of storage, up to 8 MiB; a backlog read returns a whole blob
+//	hold         a child partition's pause in delivering a FIFO group, while an ancestor still has messages of it
+//	frontier     the partitions that are not yet committed to their ends, but whose ancestors all are
+//	return       to undo a receive whose response did not reach the client
+//	subqueue     in fair queuing, the list in which a noisy group's messages wait while other groups are served
 //	credit       the bytes that a read session allows the server to send (flow control)
 //
 // # Ownership
@@ -91,7 +95,16 @@ package consumer
 //	assignment                  its methods, under assignment.mu
 //	session                     its goroutines; each field says which
 //
+// # Opening
+//
+// A loop fences the journal, recovers its machine, and compares the journal with the topic (loop_open.go). A journal that
+// is undecodable, has lost records or refers to offsets beyond the topic's end is corrupt. Partitions open 32 at a time
+// and share one scan of the journal, and ADR 43 says which calls overlap. An idle queue is closed (close_idle.go).
+//
 // # Reading
+//
+// A partition loads about 2,000 messages ahead, but at most 64 MiB, or half of its share of the body cache. A busy one
+// loads more if the round trip to YDB is long. Messages that were received before, or are set aside, do not count.
 //
 // The readahead (readahead.go) reads as many messages as the machine wants, and continues past delayed and blocked
 // messages (loop_set_aside.go). Message bodies go into a process-wide cache (loop_bodies.go, package bodies). If the server
@@ -114,11 +127,23 @@ package consumer
 // Long polls wait in one list per queue, in arrival order. An owner that has messages takes them
 // from that list.
 //
+// # Splits
+//
+// The session serves a partition's children on the same gateway. It learns of them when the readahead reaches the
+// parent's end, from a send to a child, or by polling (split_topology_watch.go). Offsets are committed only in the
+// frontier (ADR 48), through a commit session, which is a read session that reads no messages.
+//
+// # Moves
+//
+// The machine starts a move when a receive would exceed maxReceiveCount, or when a move task asks for it (move_bound.go).
+// The mover writes the message to its target exactly once (move_writer.go, ADR 5). A copy that returns to its original
+// queue names that queue, and the topic's other queues skip it (recipient.go, ADR 56).
+//
 // # SNS topics
 //
 // An SNS topic is served as a queue with a Spec.Follower, and gets no calls. It passes its messages to the follower, which
 // delivers them to the subscriptions, and it journals the follower's progress (feed.go). A queue with a Spec.Relay is a
-// legacy subscription from peer protocol 3. It moves every message to the target that the relay chooses
+// subscription that release 0.3 stored. It moves every message to the target that the relay chooses
 // (migrate_own_consumer_sink.go).
 //
 // # FIFO queues
@@ -129,7 +154,7 @@ package consumer
 // Before a send acknowledges a duplicate, it checks that no other gateway has purged the original (dedup_proof.go).
 //
 // After a split, a child partition blocks the message groups that still have messages in its ancestors
-// (loop_split_ancestors.go). It also inherits their deduplication keys (loop_dedup_inherit.go). Until it has those keys, it
+// (loop_split_ancestors.go). These holds are not journaled, so after a restart the child asks its ancestors again. It also inherits their deduplication keys (loop_dedup_inherit.go). Until it has those keys, it
 // accepts calls but loads nothing. All descendants share one copy of the keys (loop_dedup_shared.go).
 //
 // # Clocks

@@ -42,8 +42,8 @@ func serverMetrics(t *testing.T) map[string]bool {
 	t.Helper()
 	literal := regexp.MustCompile(`"(sqsgate_[a-z0-9_]*[a-z0-9])"`)
 	// A connection table with a Registerer derives two names from its port.
-	table := regexp.MustCompile(`peer\.Options\{Port: "([a-z]+)".*Registerer:`)
-	notServer := []string{".git", "bin", "cmd/sqsload", "examples", "internal/testing/teststack", "tests", "worker"}
+	table := regexp.MustCompile(`connlimit\.Options\{Port: "([a-z]+)".*Registerer:`)
+	notServer := []string{".git", "bin", "cmd/sqsload", "examples", "e2e", "internal/testing", "worker"}
 
 	metrics := map[string]bool{}
 	module := os.DirFS("..")

@@ -31,7 +31,7 @@ type Definition struct {
 	UnusedConsumer bool `json:"unused_consumer,omitempty"`
 	// DeduplicationScope is set only by release 0.18 and earlier, in which a FIFO queue keeps the scope of its creation.
 	DeduplicationScope string `json:"deduplication_scope,omitempty"`
-	// Use is set for a queue with a named consumer, except by release 0.9.
+	// Use is set for a queue with a non-default consumer, except by release 0.9.
 	Use ConsumerUse `json:"use,omitempty"`
 	// Others are the consumers that other applications have on the queue's topic. Release 0.9 leaves it nil.
 	Others *OtherConsumers `json:"other_consumers,omitempty"`
@@ -48,7 +48,7 @@ type ConsumerUse string
 const (
 	// ConsumerUnknown means that the use could not be established.
 	ConsumerUnknown ConsumerUse = "unknown"
-	// ConsumerLookedUp means that a request has named the consumer, but that it may be another application's.
+	// ConsumerLookedUp means that a request has named the consumer, but that it may belong to another application.
 	ConsumerLookedUp ConsumerUse = "looked_up"
 	// ConsumerUsed means that the consumer belongs to the queue.
 	ConsumerUsed ConsumerUse = "used"

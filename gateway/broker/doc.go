@@ -9,8 +9,17 @@
 // there and retries it during a failover. Broker.ServePeer is the receiving end.
 //
 // kind.describe is the table of operations. For each one, it has the validation, the retry rule and the
-// method that runs it. Package operator has the table
-// of the actions that Broker.Edit applies.
+// method that runs it. Package operator has the table of the actions that Broker.Edit applies.
+//
+// On a sharded queue, a batch routes each entry by its group or receipt handle (shards.go), and a receive asks the shards
+// in turn (shard_receive.go). For a count or a purge, the client's gateway describes the topic once for all shards
+// (offsets.go), and GetQueueAttributes reuses that response (ADR 53).
+//
+// Broker.queueChanged applies each change in the catalog's log to the caches and the open queues. Before a client gets the
+// response to such a change, the other gateways have up to 200 ms to read it (broadcast.go).
+//
+// A short poll that finds no message waits briefly for the SNS messages that were published through the same gateway
+// (deliveries.go). Unsubscribe and DeleteTopic first wait until the cursors have reached the topic's end (deliveries_drain.go).
 //
 // An operation runs on the caller's goroutine, with these exceptions:
 //
