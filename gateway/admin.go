@@ -5,11 +5,8 @@ import (
 	"sqsgate/gateway/overview"
 )
 
-// Overview implements admin.Queues for a Server. It never creates a queue or keeps one loaded.
-type Overview = overview.Overview
-
 // Overview returns the server's view for the admin API.
-func (s *Server) Overview() *Overview { return s.overview }
+func (s *Server) Overview() *overview.Overview { return s.overview }
 
 // Mover returns what moves the messages of the server's tasks.
 func (s *Server) Mover() *overview.Mover { return s.mover }

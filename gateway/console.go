@@ -26,15 +26,9 @@ import (
 	"sqsgate/internal/human"
 )
 
-// Console is the web console, which the admin port serves.
-type Console = console.Console
-
-// ConsoleOptions configures NewConsole. NewConsole fills in the fields Gateway, Catalog and Account, and replaces
-// Endpoint with the server's PublicURL if that is set.
-type ConsoleOptions = console.Options
-
-// NewConsole returns the server's web console. The caller closes it.
-func (s *Server) NewConsole(opts ConsoleOptions) (*Console, error) {
+// NewConsole returns the server's web console. The caller closes it. NewConsole fills in the options Gateway, Catalog
+// and Account, and replaces Endpoint with the server's PublicURL if that is set.
+func (s *Server) NewConsole(opts console.Options) (*console.Console, error) {
 	opts.Gateway = s.Console()
 	opts.Catalog = s.catalog
 	opts.Endpoint = cmp.Or(s.opts.PublicURL, opts.Endpoint)
@@ -43,7 +37,7 @@ func (s *Server) NewConsole(opts ConsoleOptions) (*Console, error) {
 }
 
 // Throttling returns a function for admin.Options.Throttling. Of opts, it uses only WriteSpeedOff. c may be nil.
-func (s *Server) Throttling(opts ConsoleOptions, c *Console) func(context.Context, *admin.Queue) string {
+func (s *Server) Throttling(opts console.Options, c *console.Console) func(context.Context, *admin.Queue) string {
 	opts.Gateway = s.Console()
 	opts.Catalog = s.catalog
 	return console.NewDiagnoser(opts, c).Throttling

@@ -13,20 +13,8 @@ import (
 
 	"github.com/gorilla/mux"
 
-	"sqsgate/gateway/operator"
-	"sqsgate/gateway/sns/topics"
 	"sqsgate/internal/testing/testcheck"
 )
-
-// lockedQueues has the optional interfaces that add routes. A request that reaches one of them panics.
-type lockedQueues struct {
-	secretQueues
-	Editor
-	ReplayPreviewer
-	operator.CopyWarner
-}
-
-func (lockedQueues) SNS() *topics.Service { return nil }
 
 // openConsole serves every request that the port admits.
 type openConsole struct{}
@@ -40,7 +28,7 @@ func (openConsole) Reject(w http.ResponseWriter, _ *http.Request, reason error) 
 // portWithAllRoutes returns an admin port with the access settings of o.
 func portWithAllRoutes(t *testing.T, o Options) *access {
 	t.Helper()
-	o.API = lockedQueues{}
+	o.API = secretQueues{}
 	o.Console = openConsole{}
 	o.Profiles = true
 	o.Queues = func() error { return nil }

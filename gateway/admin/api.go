@@ -18,6 +18,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/operator"
+	"sqsgate/gateway/sns/topics"
 	"sqsgate/internal/human"
 )
 
@@ -31,20 +32,20 @@ var (
 // Queues provides the data for the admin API. Its methods must be safe for concurrent use and
 // must return when ctx ends.
 type Queues interface {
+	Peeker
+	Editor
 	// List returns the queues that have the prefix and sort after the given name, in order and up to limit. The second
 	// result explains why the list may be stale. List may return ErrNotReady.
 	List(ctx context.Context, prefix, after string, limit int) (list []QueueEntry, problem string, err error)
+	// AddDepths sets the Depth of each entry, or else its LastError.
+	AddDepths(ctx context.Context, list []QueueEntry)
 	// Describe returns one queue, even if it has errors. It may return ErrNoQueue or ErrNotReady.
 	Describe(ctx context.Context, name string) (*Queue, error)
 	// Gateways lists the gateways of the database and how many queues each owns. It may return
 	// ErrNotReady.
 	Gateways(ctx context.Context) (*GatewayList, error)
-}
-
-// DepthCounter is an optional interface of Queues that implements the list parameter "depth".
-type DepthCounter interface {
-	// AddDepths sets the Depth of each entry, or else its LastError. It must return when ctx ends.
-	AddDepths(ctx context.Context, list []QueueEntry)
+	// SNS returns the SNS topics and subscriptions, which callers only read.
+	SNS() *topics.Service
 }
 
 const (
@@ -66,12 +67,8 @@ type queueAPI struct {
 
 func (a *queueAPI) register(r *mux.Router) {
 	r.HandleFunc("/api/queues", a.serve(a.list))
-	if peeker, ok := a.queues.(Peeker); ok {
-		r.HandleFunc("/api/queues/{name:.+}/{list:messages|blocked-groups}", a.serve(a.peek(peeker)))
-	}
-	if editor, ok := a.queues.(Editor); ok {
-		a.registerEdits(r, editor)
-	}
+	r.HandleFunc("/api/queues/{name:.+}/{list:messages|blocked-groups}", a.serve(a.read(a.peek)))
+	a.registerEdits(r)
 	r.HandleFunc("/api/queues/{name:.*}", a.serve(a.describe))
 	r.HandleFunc("/api/gateways", a.serve(a.gateways))
 	r.HandleFunc("/api/backup", a.backup).Methods(http.MethodPost)
@@ -203,8 +200,8 @@ func (a *queueAPI) list(ctx context.Context, r *http.Request) (any, error) {
 		found = found[:limit]
 		out.NextPageToken = base64.RawURLEncoding.EncodeToString([]byte(found[limit-1].Name))
 	}
-	if counter, ok := a.queues.(DepthCounter); ok && depth == "true" {
-		counter.AddDepths(ctx, found)
+	if depth == "true" {
+		a.queues.AddDepths(ctx, found)
 	}
 	out.Queues = append(out.Queues, found...)
 	return out, nil

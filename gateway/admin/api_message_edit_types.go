@@ -13,7 +13,7 @@ import (
 // ErrConflict is wrapped by errors that say why the present state does not allow a request.
 var ErrConflict = errors.New("the request cannot be carried out")
 
-// Editor is an optional interface of Queues that changes selected messages. Its methods must return
+// Editor is the part of Queues that changes selected messages. Its methods must return
 // when ctx ends. Their errors are those of Peeker, and ErrConflict. The caller checks that changes are
 // allowed, and writes the audit record.
 type Editor interface {

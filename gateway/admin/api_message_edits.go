@@ -14,23 +14,21 @@ import (
 )
 
 // registerEdits adds the routes that change messages, and the list of replays.
-func (a *queueAPI) registerEdits(r *mux.Router, editor Editor) {
+func (a *queueAPI) registerEdits(r *mux.Router) {
 	const queue = "/api/queues/{name:.+}"
 	for _, action := range operator.Actions() {
-		r.HandleFunc(queue+"/"+action.Route(), a.serve(a.change(editor, a.edit(action.Name)))).Methods(http.MethodPost)
+		r.HandleFunc(queue+"/"+action.Route(), a.serve(a.change(a.edit(action.Name)))).Methods(http.MethodPost)
 	}
-	if warner, ok := editor.(operator.CopyWarner); ok {
-		r.HandleFunc(queue+"/{list:redrive-warnings}", a.serve(a.redriveWarnings(warner)))
-	}
-	a.registerReplays(r, editor)
+	r.HandleFunc(queue+"/{list:redrive-warnings}", a.serve(a.read(a.redriveWarnings)))
+	a.registerReplays(r)
 }
 
 // changeHandler changes messages of the queue named in record.Resource. It fills in the audit record, unless the
 // parameters are invalid.
-type changeHandler func(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error)
+type changeHandler func(ctx context.Context, r *http.Request, record *audit.Event) (any, error)
 
 // change checks that a request may change messages, and audits it.
-func (a *queueAPI) change(editor Editor, handle changeHandler) func(context.Context, *http.Request) (any, error) {
+func (a *queueAPI) change(handle changeHandler) func(context.Context, *http.Request) (any, error) {
 	return func(ctx context.Context, r *http.Request) (any, error) {
 		name, err := pathName(r)
 		if err == nil {
@@ -53,7 +51,7 @@ func (a *queueAPI) change(editor Editor, handle changeHandler) func(context.Cont
 		}
 
 		record := a.opts.queueEvent(r, name)
-		out, err := handle(ctx, editor, r, &record)
+		out, err := handle(ctx, r, &record)
 		if record.Action != "" {
 			a.opts.record(r, record)
 		}
@@ -63,7 +61,7 @@ func (a *queueAPI) change(editor Editor, handle changeHandler) func(context.Cont
 
 // edit returns the handler of a delete, redrive or release of messages.
 func (a *queueAPI) edit(action string) changeHandler {
-	return func(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error) {
+	return func(ctx context.Context, r *http.Request, record *audit.Event) (any, error) {
 		query, p := changeQuery(r, a.opts.Now(), "to", "all", "positions", "skipped_groups")
 		e := Edit{MessageQuery: query, Action: action, To: p.values.Get("to"), All: p.bool("all")}
 		e.Positions = p.values.Get("positions")
@@ -71,7 +69,7 @@ func (a *queueAPI) edit(action string) changeHandler {
 		if p.err != nil {
 			return nil, p.err
 		}
-		result, err := editor.EditMessages(ctx, record.Resource, e)
+		result, err := a.queues.EditMessages(ctx, record.Resource, e)
 		e.Audit(record, result, err)
 		if err != nil && result != nil {
 			err = &partialError{err, result}

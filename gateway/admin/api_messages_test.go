@@ -9,14 +9,14 @@ import (
 	"strings"
 	"testing"
 
+	"sqsgate/gateway/sns/topics"
 	"sqsgate/internal/audit"
 )
 
-// secretQueues has one message in every queue.
-type secretQueues struct {
-	Queues
-	Peeker
-}
+// secretQueues has one message in every queue. A request that reaches any other method panics.
+type secretQueues struct{ Queues }
+
+func (secretQueues) SNS() *topics.Service { return nil }
 
 func (secretQueues) List(context.Context, string, string, int) ([]QueueEntry, string, error) {
 	return nil, "", nil

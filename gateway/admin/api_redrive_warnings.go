@@ -15,23 +15,21 @@ type RedriveWarnings struct {
 	Warnings []string `json:"warnings"`
 }
 
-func (a *queueAPI) redriveWarnings(warner operator.CopyWarner) func(context.Context, *http.Request) (any, error) {
-	return a.read(func(ctx context.Context, r *http.Request, name string) (any, error) {
-		known := []string{"to", "origins"}
-		values, err := parameters(r, known...)
-		if err == nil {
-			err = rejectEmpty(values, known)
-		}
-		if err != nil {
-			return nil, err
-		}
+func (a *queueAPI) redriveWarnings(ctx context.Context, r *http.Request, name string) (any, error) {
+	known := []string{"to", "origins"}
+	values, err := parameters(r, known...)
+	if err == nil {
+		err = rejectEmpty(values, known)
+	}
+	if err != nil {
+		return nil, err
+	}
 
-		origins, err := operator.ParseOrigins(values.Get("origins"))
-		if err != nil {
-			return nil, badRequest("origins is %s, but %v", quoted(values.Get("origins")), err)
-		}
+	origins, err := operator.ParseOrigins(values.Get("origins"))
+	if err != nil {
+		return nil, badRequest("origins is %s, but %v", quoted(values.Get("origins")), err)
+	}
 
-		warnings, err := warner.CopyWarnings(ctx, name, operator.Copies{To: values.Get("to"), Origins: origins})
-		return &RedriveWarnings{Version: APIVersion, Warnings: warnings}, err
-	})
+	warnings, err := a.queues.CopyWarnings(ctx, name, operator.Copies{To: values.Get("to"), Origins: origins})
+	return &RedriveWarnings{Version: APIVersion, Warnings: warnings}, err
 }

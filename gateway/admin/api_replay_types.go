@@ -1,8 +1,6 @@
 package admin
 
 import (
-	"context"
-
 	"sqsgate/internal/audit"
 )
 
@@ -11,12 +9,6 @@ const MaxReplayRate = 10_000
 
 // ReplaySampleSize is how many messages the pages of a ReplayPreview show together.
 const ReplaySampleSize = 5
-
-// ReplayPreviewer is an optional interface of an Editor. Its rules and errors are those of Peeker.
-type ReplayPreviewer interface {
-	// PreviewReplay counts a page of what a replay would send. It ignores r.All and r.Plan.
-	PreviewReplay(ctx context.Context, queue string, r ReplayRequest) (*ReplayPreview, error)
-}
 
 // ReplayRequest selects deleted messages to send again. The query's Limit and BodyLimit apply only to a preview.
 type ReplayRequest struct {

@@ -12,19 +12,17 @@ import (
 )
 
 // registerReplays adds the routes that preview, start, cancel and list replays.
-func (a *queueAPI) registerReplays(r *mux.Router, editor Editor) {
+func (a *queueAPI) registerReplays(r *mux.Router) {
 	const queue = "/api/queues/{name:.+}"
-	r.HandleFunc(queue+"/replays", a.serve(a.change(editor, a.startReplay))).Methods(http.MethodPost)
-	r.HandleFunc(queue+"/replays/{id}", a.serve(a.change(editor, cancelReplay))).Methods(http.MethodDelete)
+	r.HandleFunc(queue+"/replays", a.serve(a.change(a.startReplay))).Methods(http.MethodPost)
+	r.HandleFunc(queue+"/replays/{id}", a.serve(a.change(a.cancelReplay))).Methods(http.MethodDelete)
 	r.HandleFunc(queue+"/{list:replays}", a.serve(a.read(func(ctx context.Context, r *http.Request, name string) (any, error) {
 		if _, err := parameters(r); err != nil {
 			return nil, err
 		}
-		return editor.Replays(ctx, name)
+		return a.queues.Replays(ctx, name)
 	})))
-	if previewer, ok := editor.(ReplayPreviewer); ok {
-		r.HandleFunc(queue+"/{list:replay-preview}", a.serve(a.previewReplay(previewer)))
-	}
+	r.HandleFunc(queue+"/{list:replay-preview}", a.serve(a.read(a.previewReplay)))
 }
 
 // replayRequest parses a ReplayRequest. It also accepts extraParameters.
@@ -37,56 +35,50 @@ func replayRequest(r *http.Request, now time.Time, extraParameters ...string) (R
 	return request, p.err
 }
 
-func (a *queueAPI) previewReplay(previewer ReplayPreviewer) func(context.Context, *http.Request) (any, error) {
-	return a.read(func(ctx context.Context, r *http.Request, name string) (any, error) {
-		request, err := replayRequest(r, a.opts.Now())
+func (a *queueAPI) previewReplay(ctx context.Context, r *http.Request, name string) (any, error) {
+	request, err := replayRequest(r, a.opts.Now())
+	if err != nil {
+		return nil, err
+	}
+	page, err := a.queues.PreviewReplay(ctx, name, request)
+	if err != nil {
+		return nil, err
+	}
+
+	if page.NextPageToken == "" && page.Total > 0 {
+		others, err := a.queues.CopyWarnings(ctx, name, operator.Copies{To: request.To, Replay: true, Since: request.Since})
 		if err != nil {
 			return nil, err
 		}
-		page, err := previewer.PreviewReplay(ctx, name, request)
+		page.Warnings = append(page.Warnings, others...)
+
+		repeats, err := RepeatWarnings(ctx, a.queues, name, &request.MessageQuery)
 		if err != nil {
 			return nil, err
 		}
+		page.Warnings = append(page.Warnings, repeats...)
+	}
 
-		warner, warns := previewer.(operator.CopyWarner)
-		if warns && page.NextPageToken == "" && page.Total > 0 {
-			others, err := warner.CopyWarnings(ctx, name, operator.Copies{To: request.To, Replay: true, Since: request.Since})
-			if err != nil {
-				return nil, err
-			}
-			page.Warnings = append(page.Warnings, others...)
-		}
-
-		editor, edits := previewer.(Editor)
-		if edits && page.NextPageToken == "" && page.Total > 0 {
-			repeats, err := RepeatWarnings(ctx, editor, name, &request.MessageQuery)
-			if err != nil {
-				return nil, err
-			}
-			page.Warnings = append(page.Warnings, repeats...)
-		}
-
-		a.recordPeek(r, name, &request.MessageQuery, len(page.Sample))
-		return page, nil
-	})
+	a.recordPeek(r, name, &request.MessageQuery, len(page.Sample))
+	return page, nil
 }
 
-func (a *queueAPI) startReplay(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error) {
+func (a *queueAPI) startReplay(ctx context.Context, r *http.Request, record *audit.Event) (any, error) {
 	request, err := replayRequest(r, a.opts.Now(), "plan")
 	if err != nil {
 		return nil, err
 	}
-	started, err := editor.StartReplay(ctx, record.Resource, request)
+	started, err := a.queues.StartReplay(ctx, record.Resource, request)
 	request.Audit(record, started, err)
 	return started, err
 }
 
-func cancelReplay(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error) {
+func (a *queueAPI) cancelReplay(ctx context.Context, r *http.Request, record *audit.Event) (any, error) {
 	if _, err := parameters(r); err != nil {
 		return nil, err
 	}
 	id := mux.Vars(r)["id"]
-	replay, err := editor.CancelReplay(ctx, record.Resource, id)
+	replay, err := a.queues.CancelReplay(ctx, record.Resource, id)
 	record.Action = "CancelReplay"
 	record.Detail = "replay " + id
 	auditOutcome(record, err)

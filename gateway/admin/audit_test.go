@@ -58,10 +58,7 @@ func TestCredentialsAndAudit(t *testing.T) {
 }
 
 // editedQueues changes one message in every queue.
-type editedQueues struct {
-	Queues
-	Editor
-}
+type editedQueues struct{ secretQueues }
 
 func (editedQueues) EditMessages(context.Context, string, Edit) (*EditResult, error) {
 	return &EditResult{Matched: 1, Changed: 1}, nil

@@ -14,13 +14,13 @@
 //	/ui/           the web console, if there is one; / redirects to it
 //	/debug/pprof/  Go runtime profiles, if enabled
 //
-// If Options.API is a [Peeker] and an [Editor], these routes exist below /api/queues/NAME:
+// These routes are below /api/queues/NAME:
 //
 //	/messages         a page of messages, listed without receiving them
 //	/blocked-groups   a page of the FIFO groups that cannot deliver a message
 //	/messages/ACTION  POST: applies one of [MessageActions] to a page of messages
 //	/redrive-warnings the other consumers that would get the messages of a redrive
-//	/replay-preview   a page of what a replay would send, if the API is a [ReplayPreviewer] too
+//	/replay-preview   a page of what a replay would send
 //	/replays          the latest replays; POST starts one
 //	/replays/ID       DELETE: cancels a replay
 //

@@ -33,11 +33,9 @@ type topicDescription struct {
 type topicAPI struct{ topics *topics.Service }
 
 func (a *queueAPI) registerTopics(r *mux.Router) {
-	if source, ok := a.queues.(topics.Source); ok {
-		t := topicAPI{source.SNS()}
-		r.HandleFunc("/api/topics", a.serve(t.list))
-		r.HandleFunc("/api/topics/{name}", a.serve(t.describe))
-	}
+	t := topicAPI{a.queues.SNS()}
+	r.HandleFunc("/api/topics", a.serve(t.list))
+	r.HandleFunc("/api/topics/{name}", a.serve(t.describe))
 }
 
 func (a topicAPI) list(ctx context.Context, r *http.Request) (any, error) {

@@ -11,7 +11,6 @@ import (
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/operator"
-	"sqsgate/gateway/sns/topics"
 	"sqsgate/internal/audit"
 	"sqsgate/partition/writes"
 )
@@ -46,14 +45,9 @@ type Options struct {
 // return when their context ends.
 type Gateway interface {
 	admin.Queues
-	admin.Peeker
-	admin.Editor
-	admin.ReplayPreviewer
 	counter
 	reporter
 	openCounter
-	// SNS returns the SNS topics and subscriptions. The console only reads them.
-	SNS() *topics.Service
 	// DeadLetterQueues returns the names that the redrive policies of queues and subscriptions target.
 	DeadLetterQueues() map[string]bool
 	// FIFORate returns the messages per second that a partition of a FIFO queue accepts.
@@ -72,8 +66,6 @@ type Gateway interface {
 	DescribeWithoutConsumers(ctx context.Context, name string) (*admin.Queue, error)
 	// OtherOwners returns the names of the other gateways that own a queue or some of its shards.
 	OtherOwners(q *catalog.Queue) []string
-	// CopyWarnings warns if redriven or replayed messages would also reach other consumers of the destination's topic.
-	CopyWarnings(ctx context.Context, queue string, c operator.Copies) ([]string, error)
 	// Send runs SendMessage as Call does, and Publish runs sns:Publish as CallSNS does. Both also return
 	// whether the message was stored or dropped as a duplicate.
 	Send(r *http.Request, record audit.Event, params map[string]any) (operator.SendOutcome, error)

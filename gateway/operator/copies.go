@@ -1,13 +1,5 @@
 package operator
 
-import "context"
-
-// CopyWarner is an optional interface that an admin.Queues can implement. The contract of admin.Peeker applies to it too.
-type CopyWarner interface {
-	// CopyWarnings warns if redriven or replayed messages would also reach other consumers of the destination's topic.
-	CopyWarnings(ctx context.Context, queue string, c Copies) ([]string, error)
-}
-
 // Copies describes what a redrive or a replay is about to write.
 type Copies struct {
 	// To is the destination queue. If it is empty, each message goes back to the queue that it was originally sent to.

@@ -22,13 +22,13 @@ func NewMover(o *Overview, checkLoop func(source, destination string) error) *Mo
 	return &Mover{overview: o, broker: o.broker, checkLoop: checkLoop}
 }
 
-// MoveMessages moves up to maxMessages of a queue's visible messages. It implements movetask.Mover.
+// MoveMessages moves up to maxMessages of a queue's visible messages.
 func (m *Mover) MoveMessages(ctx context.Context, source, destination string, maxMessages int) (int, error) {
 	return m.moveForTask(source, destination, func(to string) (int, error) { return m.broker.Move(ctx, source, to, maxMessages) })
 }
 
 // MoveBelow is like MoveMessages, but moves only messages below the given end offsets, which come from EndOffsets. It
-// implements movetask.Bounder.
+// implements movetask.Mover.
 func (m *Mover) MoveBelow(ctx context.Context, source, destination, ends string, maxMessages int) (int, error) {
 	return m.moveForTask(source, destination, func(to string) (int, error) { return m.broker.MoveBelow(ctx, source, to, ends, maxMessages) })
 }
@@ -49,7 +49,7 @@ func (m *Mover) moveForTask(source, destination string, move func(destination st
 }
 
 // EndOffsets returns the current end offsets of a queue's partitions in encoded form, and how many messages a task
-// would move. It implements movetask.Bounder.
+// would move. It implements movetask.Mover.
 func (m *Mover) EndOffsets(ctx context.Context, source string) (ends string, toMove int64, err error) {
 	q, err := m.broker.Lookup(ctx, source)
 	if err != nil {
@@ -60,17 +60,17 @@ func (m *Mover) EndOffsets(ctx context.Context, source string) (ends string, toM
 }
 
 // CountBelow counts the messages of a queue that are below the given end offsets, which come from EndOffsets. It
-// implements movetask.Bounder.
+// implements movetask.Mover.
 func (m *Mover) CountBelow(ctx context.Context, source, ends string) (consumer.Counts, error) {
 	return m.broker.CountBelow(ctx, source, ends)
 }
 
-// ReleaseRejected makes the messages that MoveMessages could not move visible again. It implements movetask.Releaser.
+// ReleaseRejected makes the messages that MoveBelow could not move visible again. It implements movetask.Mover.
 func (m *Mover) ReleaseRejected(ctx context.Context, source string) error {
 	return m.broker.ReleaseRejected(ctx, source)
 }
 
-// VisibleMessages returns how many messages of a queue can be received. It implements movetask.Counter.
+// VisibleMessages returns how many messages of a queue can be received. It implements movetask.Mover.
 func (m *Mover) VisibleMessages(ctx context.Context, name string) (int64, error) {
 	q, err := m.broker.Lookup(ctx, name)
 	if err != nil {
@@ -86,7 +86,7 @@ func (m *Mover) TaskWarnings(ctx context.Context, t catalog.Task) []string {
 	return taskWarnings(ctx, m.overview, &t)
 }
 
-// OpenReplay implements movetask.Replayer.
+// OpenReplay implements movetask.Mover.
 func (m *Mover) OpenReplay(t catalog.Task, resumed bool) movetask.Rounds {
 	return openReplay(m.overview, t, resumed)
 }

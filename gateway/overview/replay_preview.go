@@ -13,7 +13,7 @@ import (
 	"sqsgate/gateway/operator"
 )
 
-// PreviewReplay implements admin.ReplayPreviewer.
+// PreviewReplay implements admin.Peeker.
 func (o *Overview) PreviewReplay(ctx context.Context, name string, r admin.ReplayRequest) (*admin.ReplayPreview, error) {
 	ctx, cancel := context.WithTimeout(ctx, peekTimeout)
 	defer cancel()

@@ -20,7 +20,7 @@ import (
 // replayRoundTimeout limits the time for finding and resending one batch of deleted messages.
 const replayRoundTimeout = time.Minute
 
-// openReplay prepares to run a replay task batch by batch (see movetask.Replayer). It is not a method, because
+// openReplay prepares to run a replay task batch by batch (see movetask.Mover). It is not a method, because
 // Overview's methods become part of package gateway's public API.
 func openReplay(o *Overview, t catalog.Task, resumed bool) movetask.Rounds {
 	return &replay{overview: o, task: t, resumed: resumed}

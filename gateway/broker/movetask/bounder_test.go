@@ -2,7 +2,6 @@ package movetask_test
 
 import (
 	"context"
-	"errors"
 	"strconv"
 	"sync"
 	"testing"
@@ -15,14 +14,11 @@ import (
 
 // partition is a fake source with offsets. Its messages are those from first up to end.
 type partition struct {
+	quietMover
 	mu           sync.Mutex
 	first        int
 	end          int
 	delayedUntil time.Time
-}
-
-func (*partition) MoveMessages(context.Context, string, string, int) (int, error) {
-	return 0, errors.New("the round has no end offset")
 }
 
 func (p *partition) EndOffsets(context.Context, string) (ends string, toMove int64, err error) {

@@ -10,19 +10,6 @@ import (
 	"sqsgate/internal/retry"
 )
 
-// Bounder is an optional interface of a Mover that restricts a task to the messages that its source had at the start.
-// Without this interface, a task ends after the first batch that moves nothing.
-type Bounder interface {
-	// EndOffsets returns the current end offsets of a queue's partitions, encoded as a task's Cursor, and how many
-	// messages are to be moved.
-	EndOffsets(ctx context.Context, source string) (ends string, toMove int64, err error)
-	// MoveBelow is like MoveMessages, but moves only messages below the given end offsets. It returns 0 if none
-	// can be moved at present.
-	MoveBelow(ctx context.Context, source, destination, ends string, maxMessages int) (moved int, err error)
-	// CountBelow counts the messages below the given end offsets, as consumer.Queue.CountBelow does.
-	CountBelow(ctx context.Context, source, ends string) (consumer.Counts, error)
-}
-
 // A task fails once the destination's consecutive rejections exceed the task's message count by maxRejected. Rejected
 // messages become visible again after a while, so the task might otherwise never end. See mayRejectMore for the
 // exception.
@@ -47,16 +34,11 @@ type moveRounds struct {
 // Next moves one batch. It skips messages that the destination rejects, and returns that error only after all
 // other messages have moved.
 func (m *moveRounds) Next(ctx context.Context, maxMessages int) (moved int, last bool, err error) {
-	bounder, bounded := m.mover.(Bounder)
-	switch {
-	case !bounded:
-		moved, err = m.mover.MoveMessages(ctx, m.task.Source, m.task.Destination, maxMessages)
-	case m.task.Cursor == "":
-		return 0, false, m.bound(ctx, bounder)
-	default:
-		moved, err = bounder.MoveBelow(ctx, m.task.Source, m.task.Destination, m.task.Cursor, maxMessages)
+	if m.task.Cursor == "" {
+		return 0, false, m.bound(ctx)
 	}
 
+	moved, err = m.mover.MoveBelow(ctx, m.task.Source, m.task.Destination, m.task.Cursor, maxMessages)
 	if moved > 0 {
 		m.rejected = 0
 		m.waits = 0
@@ -68,12 +50,10 @@ func (m *moveRounds) Next(ctx context.Context, maxMessages int) (moved int, last
 		return moved, false, nil
 	case moved > 0 || err != nil:
 		return moved, false, err
-	case !bounded:
-		return 0, true, m.rejection
 	}
 
 	m.rejected = 0 // Retries of the same messages during a long wait must not add up to the rejection limit.
-	last, err = m.awaitRest(ctx, bounder)
+	last, err = m.awaitRest(ctx)
 	return 0, last, err
 }
 
@@ -84,12 +64,8 @@ func (m *moveRounds) mayRejectMore(ctx context.Context) bool {
 	if m.rejected < m.task.ToMove+maxRejected {
 		return true
 	}
-	bounder, bounded := m.mover.(Bounder)
-	if !bounded {
-		return false
-	}
 
-	left, err := bounder.CountBelow(ctx, m.task.Source, m.task.Cursor)
+	left, err := m.mover.CountBelow(ctx, m.task.Source, m.task.Cursor)
 	if err != nil {
 		return !errors.Is(err, consumer.ErrQueueGone) // The messages are counted again after the next batch.
 	}
@@ -109,8 +85,8 @@ func (m *moveRounds) concernsSomeMessages(err error) bool {
 }
 
 // bound restricts a task that was started without end offsets to the messages that its source has now.
-func (m *moveRounds) bound(ctx context.Context, bounder Bounder) error {
-	ends, toMove, err := bounder.EndOffsets(ctx, m.task.Source)
+func (m *moveRounds) bound(ctx context.Context) error {
+	ends, toMove, err := m.mover.EndOffsets(ctx, m.task.Source)
 	if err != nil {
 		return err
 	}
@@ -122,8 +98,8 @@ func (m *moveRounds) bound(ctx context.Context, bounder Bounder) error {
 
 // awaitRest is called after a batch that has moved nothing. It reports whether the task is over, and otherwise waits
 // a moment for the messages that are blocked, delayed or not loaded yet.
-func (m *moveRounds) awaitRest(ctx context.Context, bounder Bounder) (last bool, err error) {
-	left, err := bounder.CountBelow(ctx, m.task.Source, m.task.Cursor)
+func (m *moveRounds) awaitRest(ctx context.Context) (last bool, err error) {
+	left, err := m.mover.CountBelow(ctx, m.task.Source, m.task.Cursor)
 	switch {
 	case err != nil:
 		return false, err

@@ -9,27 +9,34 @@ import (
 	"sqsgate/gateway/catalog"
 )
 
-// returnable has, for each dead letter, whether it has a source.
-type returnable []bool
+// returnable is a source whose messages have all been tried before, so it counts none as visible.
+type returnable struct {
+	Mover
+	hasSource []bool // for each dead letter
+}
 
-func (r *returnable) MoveMessages(context.Context, string, string, int) (int, error) {
-	if len(*r) == 0 {
+func (r *returnable) MoveBelow(context.Context, string, string, string, int) (int, error) {
+	if len(r.hasSource) == 0 {
 		return 0, nil
 	}
-	hasSource := (*r)[0]
-	*r = (*r)[1:]
+	hasSource := r.hasSource[0]
+	r.hasSource = r.hasSource[1:]
 	if !hasSource {
 		return 0, consumer.ErrQueueGone
 	}
 	return 1, nil
 }
 
+func (*returnable) CountBelow(context.Context, string, string) (consumer.Counts, error) {
+	return consumer.Counts{Delayed: 1}, nil
+}
+
 func TestAMessageWithoutASourceFailsTheTaskOnlyAtItsEnd(t *testing.T) {
-	for want, letters := range map[int]returnable{
+	for want, letters := range map[int][]bool{
 		3: {false, true, false, false, true, true},
-		0: append(make(returnable, maxRejected+1), true),
+		0: append(make([]bool, maxRejected+1), true),
 	} {
-		rounds := &moveRounds{mover: &letters}
+		rounds := &moveRounds{mover: &returnable{hasSource: letters}, task: catalog.Task{Cursor: "ends"}}
 		var total, moved int
 		var err error
 		for last := false; !last && err == nil; total += moved {
@@ -43,7 +50,7 @@ func TestAMessageWithoutASourceFailsTheTaskOnlyAtItsEnd(t *testing.T) {
 
 // rejectedGroups is a source whose first groups each fill a round and are rejected. One healthy message follows.
 type rejectedGroups struct {
-	returnable
+	Mover
 	groups int
 	moved  bool
 }

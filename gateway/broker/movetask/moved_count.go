@@ -7,13 +7,6 @@ import (
 	"sqsgate/gateway/catalog"
 )
 
-// Counter is an optional interface of a Mover. With it, a task's final count also includes messages whose move was
-// never confirmed, for example because a call timed out.
-type Counter interface {
-	// VisibleMessages returns how many messages of a queue can be received.
-	VisibleMessages(ctx context.Context, queue string) (int64, error)
-}
-
 // movedCount counts the messages that a task has moved.
 type movedCount struct {
 	confirmed int64
@@ -41,15 +34,12 @@ func (n movedCount) final(ctx context.Context, log *slog.Logger, mover Mover, t 
 	return n.confirmed + min(max(t.ToMove-left-n.confirmed, 0), n.unconfirmed)
 }
 
-// countLeft returns how many of a task's messages are still in its source. If the mover cannot count, it assumes that
-// all of them are.
+// countLeft returns how many of a task's messages are still in its source. For a task without end offsets, it counts
+// all visible messages.
 func countLeft(ctx context.Context, mover Mover, t *catalog.Task) (int64, error) {
-	if bounder, ok := mover.(Bounder); ok && t.Cursor != "" {
-		left, err := bounder.CountBelow(ctx, t.Source, t.Cursor)
+	if t.Cursor != "" {
+		left, err := mover.CountBelow(ctx, t.Source, t.Cursor)
 		return left.Visible + left.Delayed, err
 	}
-	if counter, ok := mover.(Counter); ok {
-		return counter.VisibleMessages(ctx, t.Source)
-	}
-	return t.ToMove, nil
+	return mover.VisibleMessages(ctx, t.Source)
 }

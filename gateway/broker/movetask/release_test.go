@@ -17,11 +17,19 @@ type stray struct {
 	hidden atomic.Bool
 }
 
-func (s *stray) MoveMessages(ctx context.Context, source, destination string, maxMessages int) (int, error) {
+func (s *stray) MoveBelow(ctx context.Context, source, destination, ends string, maxMessages int) (int, error) {
 	if !s.hidden.Swap(true) {
 		return 0, consumer.ErrQueueGone
 	}
-	return s.heap.MoveMessages(ctx, source, destination, maxMessages)
+	return s.heap.MoveBelow(ctx, source, destination, ends, maxMessages)
+}
+
+func (s *stray) CountBelow(ctx context.Context, source, ends string) (consumer.Counts, error) {
+	left, err := s.heap.CountBelow(ctx, source, ends)
+	if s.hidden.Load() {
+		left.Delayed++
+	}
+	return left, err
 }
 
 func (s *stray) ReleaseRejected(context.Context, string) error {

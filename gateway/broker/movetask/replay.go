@@ -1,22 +1,11 @@
 package movetask
 
-import (
-	"context"
-
-	"sqsgate/gateway/catalog"
-)
-
-// Replayer is an optional interface of a Mover that runs replays, the tasks that send deleted messages again.
-type Replayer interface {
-	// OpenReplay prepares to continue a task at its Cursor. The argument resumed means that the task was taken over
-	// from another gateway.
-	OpenReplay(t catalog.Task, resumed bool) Rounds
-}
+import "context"
 
 // Rounds does the work of one task in batches, which are called rounds.
 type Rounds interface {
 	// Next moves or sends one batch of at most maxMessages, and reports whether it was the last. The errors are those
-	// of Mover.
+	// of Mover.MoveBelow.
 	Next(ctx context.Context, maxMessages int) (count int, last bool, err error)
 	// Cursor returns the position at which another gateway would continue the task.
 	Cursor() string

@@ -23,17 +23,6 @@ const (
 	takeoverAfter = 10 * time.Second
 )
 
-// Mover moves messages.
-type Mover interface {
-	// MoveMessages moves visible messages from source to destination, or back to their source queues if destination is
-	// "". maxMessages limits their number. When the call returns, the moves are durable. It returns 0 and no error if
-	// no message is visible. It may move some messages before it fails.
-	//
-	// Errors: catalog.ErrNotFound if the source does not exist, consumer.ErrQueueGone if a
-	// destination does not exist, and *consumer.UnmovableError if the destination rejects a message.
-	MoveMessages(ctx context.Context, source, destination string, maxMessages int) (moved int, err error)
-}
-
 // Options configures a Runner. Catalog is required.
 type Options struct {
 	Catalog *catalog.Catalog

@@ -19,8 +19,16 @@ import (
 	"sqsgate/topicd"
 )
 
+// quietMover has no warnings and hides no messages. The fakes that embed it add the other methods that their tests reach.
+type quietMover struct{ movetask.Mover }
+
+func (quietMover) TaskWarnings(context.Context, catalog.Task) []string { return nil }
+
+func (quietMover) ReleaseRejected(context.Context, string) error { return nil }
+
 // heap is a fake queue that only counts its messages.
 type heap struct {
+	quietMover
 	mu       sync.Mutex
 	left     int
 	failures int   // number of calls that fail before one succeeds
@@ -34,7 +42,19 @@ type call struct {
 	moved               int
 }
 
-func (h *heap) MoveMessages(_ context.Context, source, destination string, maxMessages int) (int, error) {
+func (h *heap) EndOffsets(context.Context, string) (ends string, toMove int64, err error) {
+	return "ends", int64(h.remaining()), nil
+}
+
+func (h *heap) CountBelow(context.Context, string, string) (consumer.Counts, error) {
+	return consumer.Counts{Visible: int64(h.remaining())}, nil
+}
+
+func (h *heap) VisibleMessages(context.Context, string) (int64, error) {
+	return int64(h.remaining()), nil
+}
+
+func (h *heap) MoveBelow(_ context.Context, source, destination, _ string, maxMessages int) (int, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.err != nil {

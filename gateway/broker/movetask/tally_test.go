@@ -10,22 +10,18 @@ import (
 	"sqsgate/internal/testing/testcheck"
 )
 
-// lossy is a heap that can be counted, and whose first rounds lose their responses.
+// lossy is a heap whose first rounds lose their responses.
 type lossy struct {
 	heap
 	lost int
 }
 
-func (l *lossy) MoveMessages(ctx context.Context, source, destination string, maxMessages int) (int, error) {
-	moved, err := l.heap.MoveMessages(ctx, source, destination, maxMessages)
+func (l *lossy) MoveBelow(ctx context.Context, source, destination, ends string, maxMessages int) (int, error) {
+	moved, err := l.heap.MoveBelow(ctx, source, destination, ends, maxMessages)
 	if len(l.recorded()) <= l.lost {
 		return 0, consumer.ErrInDoubt
 	}
 	return moved, err
-}
-
-func (l *lossy) VisibleMessages(context.Context, string) (int64, error) {
-	return int64(l.remaining()), nil
 }
 
 func TestUnconfirmedMovesAreCounted(t *testing.T) {
@@ -45,7 +41,7 @@ func TestUnconfirmedMovesAreCounted(t *testing.T) {
 				w := newWorld(t)
 				source := &lossy{heap: heap{left: tc.visible}, lost: tc.lost}
 				r, stop := w.runner(source)
-				_, err := r.Start(t.Context(), catalog.Task{ID: "t", Source: "dlq", Destination: "q", Rate: 100, ToMove: 300})
+				_, err := r.Start(t.Context(), catalog.Task{ID: "t", Source: "dlq", Destination: "q", Rate: 100, ToMove: 300, Cursor: "ends"})
 				testcheck.Must(t, err)
 				if tc.takeOver {
 					pass(1550 * time.Millisecond)
@@ -59,4 +55,22 @@ func TestUnconfirmedMovesAreCounted(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A task that is cancelled before its next owner runs a batch never gets end offsets.
+func TestUnconfirmedMovesAreCountedWithoutEndOffsets(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, pass func(time.Duration)) {
+		w := newWorld(t)
+		_, err := w.catalog.StartTask(t.Context(), catalog.Task{ID: "t", Source: "dlq", Owner: "gone", ToMove: 300, Started: time.Now().UnixMilli()})
+		testcheck.Must(t, err)
+		r, _ := w.runner(&heap{left: 280})
+		_, err = r.Cancel(t.Context(), "dlq", "t")
+		testcheck.Must(t, err)
+
+		pass(time.Minute)
+		if task := w.newest(); task.Status != catalog.TaskCancelled || task.Cursor != "" || task.Moved != 20 {
+			t.Errorf("the task ended as %+v, want 20 moved", task)
+		}
+	})
 }

@@ -6,16 +6,28 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/consumer"
 	"sqsgate/gateway/broker/movetask"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testing/testcheck"
 )
 
 // heaps holds a fake queue for each source.
-type heaps map[string]*heap
+type heaps struct {
+	quietMover
+	of map[string]*heap
+}
 
-func (h heaps) MoveMessages(ctx context.Context, source, destination string, maxMessages int) (int, error) {
-	return h[source].MoveMessages(ctx, source, destination, maxMessages)
+func (h heaps) EndOffsets(ctx context.Context, source string) (ends string, toMove int64, err error) {
+	return h.of[source].EndOffsets(ctx, source)
+}
+
+func (h heaps) CountBelow(ctx context.Context, source, ends string) (consumer.Counts, error) {
+	return h.of[source].CountBelow(ctx, source, ends)
+}
+
+func (h heaps) MoveBelow(ctx context.Context, source, destination, ends string, maxMessages int) (int, error) {
+	return h.of[source].MoveBelow(ctx, source, destination, ends, maxMessages)
 }
 
 // taskCase is one of several tasks that are active together.
@@ -83,12 +95,12 @@ func TestRunnerTreatsEachTaskSeparately(t *testing.T) {
 	testcheck.InBothOrders(t, cases, func(t *testing.T, cases []taskCase) {
 		inBubble(t, func(t *testing.T, pass func(time.Duration)) {
 			w := newWorld(t)
-			sources := heaps{}
+			sources := map[string]*heap{}
 			for i, c := range cases {
 				sources[fmt.Sprint("dlq", i)] = &heap{left: c.messages} // The catalog sorts tasks by source.
 			}
 
-			r, _ := w.runner(sources)
+			r, _ := w.runner(heaps{of: sources})
 			tasks := map[string]catalog.Task{}
 			for i, c := range cases {
 				tasks[c.id] = c.start(w, r, fmt.Sprint("dlq", i))

@@ -38,11 +38,6 @@ type worker struct {
 // work moves the messages of a task until the task finishes, ctx ends, or another gateway
 // takes the task over.
 func (r *Runner) work(ctx context.Context, mover Mover, task catalog.Task, interrupt <-chan struct{}) {
-	replayer, replays := mover.(Replayer)
-	if task.Replay != "" && !replays {
-		return
-	}
-
 	w := &worker{Runner: r, task: task, interrupt: interrupt, maxMessages: batch(task.Rate)}
 	w.log = r.logger.With(slog.String("task", task.ID), slog.String("source", task.Source), slog.String("destination", task.Destination))
 	resumed := task.Owner != r.owner
@@ -52,7 +47,7 @@ func (r *Runner) work(ctx context.Context, mover Mover, task catalog.Task, inter
 
 	w.rounds = &moveRounds{mover: mover, task: w.task}
 	if task.Replay != "" {
-		w.rounds = replayer.OpenReplay(w.task, resumed)
+		w.rounds = mover.OpenReplay(w.task, resumed)
 		if task.Rate == 0 {
 			w.maxMessages = unlimitedReplay
 		}

@@ -13,11 +13,12 @@ import (
 
 // slowMover takes a while to move one message in each round.
 type slowMover struct {
+	heap
 	takes  time.Duration
 	rounds atomic.Int64
 }
 
-func (m *slowMover) MoveMessages(ctx context.Context, _, _ string, _ int) (int, error) {
+func (m *slowMover) MoveBelow(ctx context.Context, _, _, _ string, _ int) (int, error) {
 	m.rounds.Add(1)
 	select {
 	case <-time.After(m.takes):

@@ -34,9 +34,6 @@ type Summary struct {
 	Subscriptions int `json:"subscription_count"`
 }
 
-// Source is an optional interface of admin.Queues that provides the SNS topics.
-type Source interface{ SNS() *Service }
-
 // Overview is a topic in the admin API, with its subscriptions.
 type Overview struct {
 	Summary

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/overview"
 	"sqsgate/internal/testing/teststack"
 )
 
@@ -44,7 +44,7 @@ func (w *simulation) newOperators() (list []*simOperator) {
 }
 
 // retry repeats a request at random gateways until it succeeds.
-func (o *simOperator) retry(what string, request func(context.Context, *gateway.Overview) error) {
+func (o *simOperator) retry(what string, request func(context.Context, *overview.Overview) error) {
 	var err error
 	for range 100 {
 		m, over := o.w.pick(o.rnd)
@@ -74,7 +74,7 @@ func (o *simOperator) work(ctx context.Context) {
 			o.edit(body, []string{"", admin.ActionDelete, admin.ActionDelete, admin.ActionRedrive, admin.ActionRelease}[o.rnd.IntN(5)])
 		}
 		if n%simBatch == simBatch-1 {
-			o.retry("replay "+batch, func(ctx context.Context, at *gateway.Overview) error {
+			o.retry("replay "+batch, func(ctx context.Context, at *overview.Overview) error {
 				query := admin.MessageQuery{Selection: admin.Selection{Contains: batch}}
 				_, err := at.StartReplay(ctx, o.queue, admin.ReplayRequest{MessageQuery: query, To: o.replays, Rate: 1})
 				return err
@@ -94,7 +94,7 @@ func (o *simOperator) edit(body, action string) {
 	if action == admin.ActionRedrive {
 		e.To = o.moved
 	}
-	o.retry(action+" "+body, func(ctx context.Context, at *gateway.Overview) error {
+	o.retry(action+" "+body, func(ctx context.Context, at *overview.Overview) error {
 		for e.PageToken = ""; ; {
 			result, err := at.EditMessages(ctx, o.queue, e)
 			if err != nil {
