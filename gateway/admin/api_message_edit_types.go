@@ -28,20 +28,6 @@ type Editor interface {
 	CancelReplay(ctx context.Context, queue, id string) (*Replay, error)
 }
 
-// The actions of an Edit.
-const (
-	ActionDelete  = operator.Delete
-	ActionRedrive = operator.Redrive // move to another queue
-	ActionRelease = operator.Release // end a visibility timeout or a delay
-)
-
-// MessageAction describes an action of an Edit: its route, the messages that it applies to, and
-// the texts shown to users.
-type MessageAction = operator.Action
-
-// MessageActions lists the actions of an Edit.
-func MessageActions() []MessageAction { return operator.Actions() }
-
 // Edit is a request to delete, redrive or release one page of the messages that a query selects.
 type Edit struct {
 	MessageQuery

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/human"
 )
 
@@ -27,7 +28,7 @@ func ParseMessageQuery(values url.Values, now time.Time) (MessageQuery, error) {
 	q := MessageQuery{
 		State: values.Get("state"), Group: values.Get("group"), PageToken: values.Get("page_token"), Newest: p.bool("newest"),
 		Offset: p.integer("offset", 0, math.MaxInt64),
-		Limit:  int(p.integer("limit", 1, MaxMessageLimit)), BodyLimit: int(p.integer("body_limit", 1, MaxBodyLimit)),
+		Limit:  int(p.integer("limit", 1, operator.MaxMessageLimit)), BodyLimit: int(p.integer("body_limit", 1, operator.MaxBodyLimit)),
 		Selection: Selection{
 			Contains: values.Get("contains"), Filter: values.Get("filter"),
 			ID: cmp.Or(strings.TrimSpace(values.Get("id")), values.Get("id")), // A blank ID must not select every message.
@@ -95,7 +96,7 @@ func (q *MessageQuery) Selective() bool {
 		s.Filter = ""
 	}
 	byContents := s != Selection{} || q.Group != ""
-	byState := q.State != "" && q.State != MessageDeleted
+	byState := q.State != "" && q.State != operator.StateDeleted
 	return byContents || byState || q.Partition != nil
 }
 

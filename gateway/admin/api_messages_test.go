@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"sqsgate/gateway/operator"
 	"sqsgate/gateway/sns/topics"
 	"sqsgate/internal/audit"
 )
@@ -23,7 +24,7 @@ func (secretQueues) List(context.Context, string, string, int) ([]QueueEntry, st
 }
 
 func (secretQueues) Messages(context.Context, string, MessageQuery) (*MessageList, error) {
-	return &MessageList{Messages: []Message{{Body: Body{Text: "secret"}}}}, nil
+	return &MessageList{Messages: []operator.Message{{Body: operator.Body{Text: "secret"}}}}, nil
 }
 
 func TestMessagesNeedATokenBeyondLoopback(t *testing.T) {

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/audit"
 )
 
@@ -39,7 +40,7 @@ type ReplayPreview struct {
 	// Matched counts the messages of this page.
 	Matched int `json:"matched"`
 	// Sample holds the messages of this page that are among the first five of the selection. It is never null.
-	Sample []Message `json:"sample"`
+	Sample []operator.Message `json:"sample"`
 	// Total counts the messages of this page and all earlier ones. `plan`, `min_rate` and `warnings`
 	// cover those pages too.
 	Total int64 `json:"total"`

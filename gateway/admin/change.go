@@ -1,6 +1,10 @@
 package admin
 
-import "iter"
+import (
+	"iter"
+
+	"sqsgate/gateway/operator"
+)
 
 // Change tracks a delete, redrive or release across all pages of the selected messages. A caller that has stopped can
 // continue with a Change that has the same fields.
@@ -62,7 +66,7 @@ func (c *Change) add(r *EditResult) {
 // fields of the same names.
 type Tally struct {
 	Changed, InFlight, NoSource, Blocked int64
-	Unchanged                            int64 // messages skipped for the reason in MessageAction.Unchanged
+	Unchanged                            int64 // messages skipped for the reason in operator.Action.Unchanged
 	rejected                             int64 // these messages are also counted in InFlight
 }
 
@@ -76,7 +80,7 @@ type Skip struct {
 const SkipNoSource = "no source queue to return to"
 
 // Skips lists the reasons for which messages were skipped.
-func (t Tally) Skips(action MessageAction) (skips []Skip) {
+func (t Tally) Skips(action operator.Action) (skips []Skip) {
 	for _, s := range []Skip{
 		{t.rejected, "rejected by the target queue"},
 		{t.InFlight - t.rejected, "in flight"},

@@ -18,7 +18,7 @@
 //
 //	/messages         a page of messages, listed without receiving them
 //	/blocked-groups   a page of the FIFO groups that cannot deliver a message
-//	/messages/ACTION  POST: applies one of [MessageActions] to a page of messages
+//	/messages/ACTION  POST: applies one of [operator.Actions] to a page of messages
 //	/redrive-warnings the other consumers that would get the messages of a redrive
 //	/replay-preview   a page of what a replay would send
 //	/replays          the latest replays; POST starts one

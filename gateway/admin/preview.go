@@ -15,16 +15,6 @@ import (
 const ArrivalTimes = "The times select messages by their arrival in the queue, not by their deletion. " +
 	"To undo a worker's mistake, start early enough to include its backlog."
 
-// Position is the partition and offset of a message in its queue.
-type Position = operator.Position
-
-// Positions names at most MaxMessageLimit messages of one queue. Its String is the token of a MessageList
-// or an Edit.
-type Positions = operator.Positions
-
-// ParsePositions decodes MessageList.Positions.
-func ParsePositions(token string) (Positions, error) { return operator.ParsePositions(token) }
-
 const (
 	// maxPreviewBytes bounds the total size of Preview.Positions. A message whose offset is not adjacent to the
 	// previous one takes one to three bytes.
@@ -55,13 +45,13 @@ type Preview struct {
 	// redrive-warnings route.
 	Origins operator.Origins
 
-	action MessageAction
+	action operator.Action
 	queue  Queue
 	bytes  int
 }
 
 // NewPreview returns the empty preview of an action on a queue.
-func NewPreview(action MessageAction, queue *Queue) *Preview {
+func NewPreview(action operator.Action, queue *Queue) *Preview {
 	return &Preview{action: action, queue: *queue}
 }
 
@@ -90,11 +80,11 @@ func (p *Preview) Add(page *MessageList) error {
 	if p.Origins == nil {
 		p.Origins = operator.Origins{}
 	}
-	var affected []Position
+	var affected []operator.Position
 	for i := range page.Messages {
 		m := &page.Messages[i]
 		p.Count++
-		if m.State == MessageInFlight {
+		if m.State == operator.StateInFlight {
 			p.InFlight++
 		}
 		// A FIFO redrive must see a message in flight, or the rest of its group could overtake the message.
@@ -111,7 +101,7 @@ func (p *Preview) Add(page *MessageList) error {
 	case len(page.Messages):
 		p.Positions = append(p.Positions, page.Positions)
 	default:
-		all, err := ParsePositions(page.Positions)
+		all, err := operator.ParsePositions(page.Positions)
 		if err != nil {
 			return fmt.Errorf("the gateway's list of messages is damaged: %w", err)
 		}
@@ -120,7 +110,7 @@ func (p *Preview) Add(page *MessageList) error {
 	return nil
 }
 
-func (p *Preview) count(m *Message, lifetime int64) {
+func (p *Preview) count(m *operator.Message, lifetime int64) {
 	p.Origins.Add(m)
 	if m.DeadLetterSource == "" {
 		p.Sourceless++

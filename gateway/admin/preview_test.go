@@ -21,7 +21,7 @@ func TestPreviewSaysWhatCannotBeReplayed(t *testing.T) {
 	} {
 		var p Preview
 		testcheck.Must(t, p.Add(&MessageList{Time: 100, ReplayableSince: 60}))
-		testcheck.Must(t, p.Add(&MessageList{Time: 105, Positions: "p", Messages: []Message{{Arrived: arrivals[0]}, {Arrived: arrivals[1]}}}))
+		testcheck.Must(t, p.Add(&MessageList{Time: 105, Positions: "p", Messages: []operator.Message{{Arrived: arrivals[0]}, {Arrived: arrivals[1]}}}))
 		if got := p.replayWarning(func(ms int64) string { return fmt.Sprint(ms) }); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
@@ -30,7 +30,7 @@ func TestPreviewSaysWhatCannotBeReplayed(t *testing.T) {
 
 func TestPreviewIsBounded(t *testing.T) {
 	var p Preview
-	page := &MessageList{Messages: []Message{{}}}
+	page := &MessageList{Messages: []operator.Message{{}}}
 	page.Positions = strings.Repeat("p", 1<<20)
 	for range maxPreviewBytes>>20 - 1 {
 		testcheck.Must(t, p.Add(page))
@@ -42,23 +42,23 @@ func TestPreviewIsBounded(t *testing.T) {
 
 func TestPreviewAllowsForTheExpiryOfDeadLetters(t *testing.T) {
 	var p Preview
-	deadLetter := Message{Sent: 55, Arrived: 95}
-	testcheck.Must(t, p.Add(&MessageList{Time: 100, ReplayableSince: 60, Lifetime: 50, Positions: "p", Messages: []Message{deadLetter}}))
+	deadLetter := operator.Message{Sent: 55, Arrived: 95}
+	testcheck.Must(t, p.Add(&MessageList{Time: 100, ReplayableSince: 60, Lifetime: 50, Positions: "p", Messages: []operator.Message{deadLetter}}))
 	if p.ReplayableUntil != 105 {
 		t.Errorf("it can be replayed until %d, want 105", p.ReplayableUntil)
 	}
 }
 
 func TestPreviewNamesTheConsequences(t *testing.T) {
-	messages := []Message{
-		{Offset: 0, State: MessageInFlight, ReceiveCount: 2},
-		{Offset: 1, State: MessageInFlight, ReceiveCount: 1},
-		{Offset: 2, State: MessageVisible, ReceiveCount: 2, DeadLetterSource: "source"},
+	messages := []operator.Message{
+		{Offset: 0, State: operator.StateInFlight, ReceiveCount: 2},
+		{Offset: 1, State: operator.StateInFlight, ReceiveCount: 1},
+		{Offset: 2, State: operator.StateVisible, ReceiveCount: 2, DeadLetterSource: "source"},
 	}
 	token := func(offsets ...int64) string {
-		positions := Positions{Incarnation: 7}
+		positions := operator.Positions{Incarnation: 7}
 		for _, offset := range offsets {
-			positions.List = append(positions.List, Position{Offset: offset})
+			positions.List = append(positions.List, operator.Position{Offset: offset})
 		}
 		return positions.String()
 	}

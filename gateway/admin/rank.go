@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"sqsgate/gateway/operator"
 )
 
 // These notes warn that the first page may lack the groups with the highest receive counts.
@@ -78,8 +80,8 @@ func otherGroups(query MessageQuery, fetch groupSource) (*BlockedGroupList, erro
 
 // groupCursor is the position at which the list of blocked groups from RankGroups continues.
 type groupCursor struct {
-	token string     // page token of the admin API; "" for its first page
-	shown []Position // positions of the blocking messages that the first page has shown
+	token string              // page token of the admin API; "" for its first page
+	shown []operator.Position // positions of the blocking messages that the first page has shown
 }
 
 // cursorSeparator separates the parts of a groupCursor. It occurs in no token of the admin API, and means nothing to
@@ -99,7 +101,7 @@ func parseGroupCursor(text string) (groupCursor, error) {
 	fields := strings.Split(text, cursorSeparator)
 	cursor := groupCursor{token: fields[0]}
 	for pair := range slices.Chunk(fields[1:], 2) {
-		var at Position
+		var at operator.Position
 		if _, err := fmt.Sscan(strings.Join(pair, " "), &at.Partition, &at.Offset); err != nil {
 			return cursor, badRequest("page_token is %s, which is not a valid page token", quoted(text))
 		}

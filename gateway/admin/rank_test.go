@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/testing/testcheck"
 )
 
@@ -29,7 +30,7 @@ func (f fakeGroups) fetch(query MessageQuery) (*BlockedGroupList, error) {
 			break
 		}
 		if f[offset] > 0 {
-			page.Groups = append(page.Groups, BlockedGroup{Message: Message{Offset: int64(offset), ReceiveCount: f[offset]}})
+			page.Groups = append(page.Groups, BlockedGroup{Message: operator.Message{Offset: int64(offset), ReceiveCount: f[offset]}})
 		}
 	}
 	return page, nil
@@ -38,7 +39,7 @@ func (f fakeGroups) fetch(query MessageQuery) (*BlockedGroupList, error) {
 func (f fakeGroups) top(limit int) *BlockedGroupList {
 	page := new(BlockedGroupList)
 	for offset, receives := range f {
-		page.Groups = append(page.Groups, BlockedGroup{Message: Message{Offset: int64(offset), ReceiveCount: receives}})
+		page.Groups = append(page.Groups, BlockedGroup{Message: operator.Message{Offset: int64(offset), ReceiveCount: receives}})
 	}
 
 	slices.SortStableFunc(page.Groups, func(a, b BlockedGroup) int { return cmp.Compare(b.Message.ReceiveCount, a.Message.ReceiveCount) })
@@ -75,7 +76,7 @@ func TestRankedPagesReachEveryGroupOnce(t *testing.T) {
 	for _, tt := range []struct {
 		count, limit int
 		unblock      bool
-	}{{0, 10, false}, {10, 10, false}, {11, 10, false}, {1100, 70, false}, {1100, 70, true}, {2100, MaxMessageLimit, false}} {
+	}{{0, 10, false}, {10, 10, false}, {11, 10, false}, {1100, 70, false}, {1100, 70, true}, {2100, operator.MaxMessageLimit, false}} {
 		groups := make(fakeGroups, tt.count)
 		for i := range groups {
 			groups[i] = 1 + i%7

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/testing/testcheck"
 )
 
@@ -37,7 +38,7 @@ var sections = []section{
 	{"Partition", "Only the gateway that owns a partition knows its counts and problems.", reflect.TypeFor[Partition]()},
 	{"Consumer of a topic", "Only the first 20 consumers are described. For the others, `uncommitted` is null and `only_looked_up` is false.", reflect.TypeFor[TopicConsumer]()},
 	{"Page of messages", "`GET /api/queues/NAME/messages` returns it.", reflect.TypeFor[MessageList]()},
-	{"Message", "`sqsgate peek --json` prints one on each line.", reflect.TypeFor[Message]()},
+	{"Message", "`sqsgate peek --json` prints one on each line.", reflect.TypeFor[operator.Message]()},
 	{"Page of blocked groups", "`GET /api/queues/NAME/blocked-groups` returns it.", reflect.TypeFor[BlockedGroupList]()},
 	{"Result of a change", "`POST /api/queues/NAME/messages/ACTION` returns it.", reflect.TypeFor[EditResult]()},
 	{"Warnings of a redrive", "`GET /api/queues/NAME/redrive-warnings` returns them.", reflect.TypeFor[RedriveWarnings]()},

@@ -62,9 +62,9 @@ func Pages[P Page](w *Walk, fetch func(MessageQuery) (P, error)) iter.Seq2[P, er
 
 func (w *Walk) nextQuery() MessageQuery {
 	query := w.Query
-	query.Limit = MaxMessageLimit
+	query.Limit = operator.MaxMessageLimit
 	if w.Limit > 0 {
-		query.Limit = int(min(max(w.Limit-w.Found, 1), MaxMessageLimit))
+		query.Limit = int(min(max(w.Limit-w.Found, 1), operator.MaxMessageLimit))
 	}
 	return query
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"sqsgate/gateway/admin"
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/human"
 )
 
@@ -37,7 +37,7 @@ type bodyForm struct {
 }
 
 // showBody formats a message body as text, hex and, if possible, indented JSON. The search text to highlight may be empty.
-func showBody(b *admin.Body, match string) shownBody {
+func showBody(b *operator.Body, match string) shownBody {
 	raw := b.Binary
 	if raw == nil {
 		raw = []byte(b.Text)

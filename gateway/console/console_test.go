@@ -16,6 +16,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testsize"
 	"sqsgate/partition/writes"
@@ -173,7 +174,7 @@ func TestFormsOfABody(t *testing.T) {
 		strings.Repeat("[", 5000) + strings.Repeat("]", 5000): "Text Hex", // 50 MB if indented
 	} {
 		var names []string
-		for _, form := range showBody(&admin.Body{Text: text}, "").Forms {
+		for _, form := range showBody(&operator.Body{Text: text}, "").Forms {
 			names = append(names, form.Name)
 		}
 		if got := strings.Join(names, " "); got != want {

@@ -47,12 +47,12 @@ func (d deadLetters) Searching() bool {
 	return d.List != nil && (d.List.Invalid != "" || d.List.Query.Selective())
 }
 
-func isDeadLetter(m admin.Message) bool { return m.DeadLetterSource != "" }
+func isDeadLetter(m operator.Message) bool { return m.DeadLetterSource != "" }
 
 // holdsDeadLetters reports whether the first page of a queue's messages has a dead letter. It also returns true if the
 // page cannot be read, so that the list reports the error.
 func (c *Console) holdsDeadLetters(ctx context.Context, r *http.Request) bool {
-	page, err := c.messagesOf(ctx, r)(admin.MessageQuery{Limit: admin.MaxMessageLimit, BodyLimit: 1})
+	page, err := c.messagesOf(ctx, r)(admin.MessageQuery{Limit: operator.MaxMessageLimit, BodyLimit: 1})
 	return err != nil || slices.ContainsFunc(page.Messages, isDeadLetter)
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/human"
 )
 
@@ -31,7 +32,7 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) {
 		c.fail(w, r, p, err)
 		return
 	}
-	query.BodyLimit = admin.MaxBodyLimit
+	query.BodyLimit = operator.MaxBodyLimit
 	begun := false
 	shown := 0
 	defer func() { // Audit even an interrupted export, because it has revealed messages.
@@ -66,7 +67,7 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) {
 
 // checkWhole rejects a message that an export would truncate, because the user may delete the original after
 // exporting it.
-func checkWhole(messages []admin.Message) error {
+func checkWhole(messages []operator.Message) error {
 	for i := range messages {
 		if m := &messages[i]; m.Truncated() {
 			text := fmt.Sprintf("The message %s exceeds 2 MiB of body, 1 MiB of attributes or 64 KiB of metadata. "+

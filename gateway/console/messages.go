@@ -80,7 +80,7 @@ func linksOf(r *http.Request, parameter, nextToken string) (links pageLinks) {
 }
 
 type message struct {
-	admin.Message
+	operator.Message
 	Queue string
 	Shown shownBody
 	// Back is the link to return to after an action on the message. If it is "", no actions are offered.
@@ -91,7 +91,7 @@ type message struct {
 	searched admin.MessageQuery
 }
 
-func newMessage(queue string, m admin.Message, query *admin.MessageQuery) message {
+func newMessage(queue string, m operator.Message, query *admin.MessageQuery) message {
 	return message{Message: m, Queue: queue, Shown: showBody(&m.Body, query.Contains), searched: *query}
 }
 
@@ -126,7 +126,7 @@ func (m message) Link(path string) string {
 func (m message) Path() string {
 	path := fmt.Sprintf("%s/messages/%d/%d", queuePath(m.Queue), m.Partition, m.Offset)
 	params := url.Values{}
-	if m.State == admin.MessageDeleted {
+	if m.State == operator.StateDeleted {
 		params.Set("state", m.State)
 	}
 	if m.searched.Contains != "" {
@@ -162,7 +162,7 @@ func (c *Console) listMessages(ctx context.Context, r *http.Request, p *page, st
 		list.back = list.FirstPage
 	}
 	_, _ = fmt.Sscan(p.Params.Get("earlier"), &list.earlier) // Empty on the first page.
-	rows := make(map[admin.Position]string)
+	rows := make(map[operator.Position]string)
 	query, err := c.parseQuery(r)
 	if err == nil {
 		query.State = cmp.Or(state, query.State)
@@ -182,7 +182,7 @@ func (c *Console) listMessages(ctx context.Context, r *http.Request, p *page, st
 	if err != nil {
 		return nil, err
 	}
-	list.Tickable = !p.ReadOnly && query.State != admin.MessageDeleted
+	list.Tickable = !p.ReadOnly && query.State != operator.StateDeleted
 	for i := range list.Messages {
 		m := &list.Messages[i]
 		if !p.ReadOnly {
@@ -231,7 +231,7 @@ func (c *Console) messageView(ctx context.Context, r *http.Request, p *page) err
 	query.Contains = p.Params.Get("highlight")
 	shown := newMessage(p.Queue.Name, found.Messages[0].Message, &query)
 	switch {
-	case shown.State == admin.MessageDeleted:
+	case shown.State == operator.StateDeleted:
 		p.Tab = "replay"
 	case isDeadLetter(shown.Message):
 		p.Tab = "dead-letters"

@@ -27,7 +27,7 @@ func (c *Console) replayView(ctx context.Context, r *http.Request, p *page) erro
 	}
 	shown := replays{Replays: started.Replays}
 	if !isLiveUpdate(r) {
-		shown.List, err = c.listMessages(ctx, r, p, admin.MessageDeleted)
+		shown.List, err = c.listMessages(ctx, r, p, operator.StateDeleted)
 	}
 	p.Data = shown
 	return err
@@ -51,7 +51,7 @@ func (c *Console) confirmReplayView(ctx context.Context, r *http.Request, p *pag
 	if err != nil {
 		return err
 	}
-	query.State = admin.MessageDeleted
+	query.State = operator.StateDeleted
 	shown := &replayConfirmation{Back: backLink(r), Shown: admin.ReplaySampleSize, Destinations: c.destinationsOf(p.Queue)}
 	p.Data = shown
 	if shown.Selection, err = c.pinTimes(r, p, &query); err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/operator"
 )
 
 // stepTime is how long one request keeps asking for further pages of a search or a bulk action.
@@ -21,7 +22,7 @@ type step struct {
 // isOver reports whether this request has done enough work. The first request is short, so that the user soon sees
 // the progress.
 func (s step) isOver(w *admin.Walk) bool {
-	if s.first && w.Scanned >= admin.MaxMessageLimit {
+	if s.first && w.Scanned >= operator.MaxMessageLimit {
 		return true
 	}
 	return time.Since(s.began) >= stepTime

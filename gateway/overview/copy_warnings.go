@@ -114,7 +114,7 @@ func (o *Overview) originsOfAll(ctx context.Context, q *broker.Queue) operator.O
 // addFirstPage adds the source queues of the first page of messages to origins. It reports whether that page
 // covers the whole queue.
 func (o *Overview) addFirstPage(ctx context.Context, q *broker.Queue, origins operator.Origins) bool {
-	query := admin.MessageQuery{Limit: admin.MaxMessageLimit, BodyLimit: 1}
+	query := admin.MessageQuery{Limit: operator.MaxMessageLimit, BodyLimit: 1}
 	page, err := o.peek(ctx, q, &query, forward.Peek{Share: copyShare})
 	if err != nil {
 		return false

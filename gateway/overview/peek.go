@@ -18,6 +18,7 @@ import (
 	"sqsgate/gateway/broker"
 	"sqsgate/gateway/broker/forward"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/operator"
 	"sqsgate/gateway/sns/filter"
 	"sqsgate/internal/ydb"
 )
@@ -41,9 +42,9 @@ func (o *Overview) Messages(ctx context.Context, name string, query admin.Messag
 		return nil, err
 	}
 	o.awaitPublications(ctx, q, &query)
-	list := &admin.MessageList{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(), Messages: []admin.Message{}}
+	list := &admin.MessageList{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(), Messages: []operator.Message{}}
 	page, err := o.peek(ctx, q, &query, forward.Peek{})
-	if err == nil && query.State == admin.MessageDeleted && query.PageToken == "" {
+	if err == nil && query.State == operator.StateDeleted && query.PageToken == "" {
 		list.Reach, err = o.broker.Reach(ctx, q)
 	}
 	if err == nil && query.PageToken == "" {
@@ -103,9 +104,9 @@ func (o *Overview) BlockedGroups(ctx context.Context, name string, query admin.M
 		e := &page.Entries[i]
 		reason := admin.BlockedByParent // Only a parent partition can block a group whose first message is visible.
 		switch e.Message.State {
-		case admin.MessageInFlight:
+		case operator.StateInFlight:
 			reason = admin.BlockedInFlight
-		case admin.MessageDelayed:
+		case operator.StateDelayed:
 			reason = admin.BlockedDelayed
 		}
 		list.Groups = append(list.Groups, admin.BlockedGroup{
@@ -130,7 +131,7 @@ func (o *Overview) queue(ctx context.Context, name string) (*broker.Queue, error
 
 // awaitPublications waits for pending SNS deliveries to the queue, so that a query's first page includes them.
 func (o *Overview) awaitPublications(ctx context.Context, q *broker.Queue, query *admin.MessageQuery) {
-	if query.PageToken == "" && query.State != admin.MessageDeleted {
+	if query.PageToken == "" && query.State != operator.StateDeleted {
 		o.broker.AwaitPublications(ctx, q)
 	}
 }

@@ -16,7 +16,8 @@ import (
 // can have the same positions.
 func positionsScope(q *broker.Queue) uint64 { return q.Incarnation ^ q.Restores.Last() }
 
-// positionsOf returns the partitions and offsets of the messages, of which there must be at most admin.MaxMessageLimit.
+// positionsOf returns the partitions and offsets of the messages, of which there must be at most
+// operator.MaxMessageLimit.
 func positionsOf(q *broker.Queue, entries []broker.PageEntry) operator.Positions {
 	list := make([]operator.Position, len(entries))
 	for i := range entries {

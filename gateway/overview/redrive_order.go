@@ -60,7 +60,7 @@ func (o *Overview) firstInFlight(ctx context.Context, q *broker.Queue, entries [
 	for i := range entries {
 		groups[entries[i].Message.Group] = true
 	}
-	query := admin.MessageQuery{State: admin.MessageInFlight, Limit: admin.MaxMessageLimit, BodyLimit: 1}
+	query := admin.MessageQuery{State: operator.StateInFlight, Limit: operator.MaxMessageLimit, BodyLimit: 1}
 	if len(groups) == 1 {
 		query.Group = entries[0].Message.Group
 	}
@@ -84,7 +84,7 @@ func (o *Overview) firstInFlight(ctx context.Context, q *broker.Queue, entries [
 }
 
 // behind reports whether redriving a message would let it overtake an in-flight or skipped message of its FIFO group.
-func (e *editor) behind(m *admin.Message) bool {
+func (e *editor) behind(m *operator.Message) bool {
 	first, inFlight := e.inFlight[m.Group]
 	overtakes := inFlight && first.Compare(m.Position()) < 0
 	return overtakes || e.skipped.has(m.Group)
@@ -98,7 +98,7 @@ func (e *editor) skipRejected(ctx context.Context, entries []broker.PageEntry) e
 		receives[entries[i].Message.Position()] = entries[i].Message.ReceiveCount
 	}
 
-	query := admin.MessageQuery{Limit: admin.MaxMessageLimit, BodyLimit: 1}
+	query := admin.MessageQuery{Limit: operator.MaxMessageLimit, BodyLimit: 1}
 	for rest := positionsOf(e.queue, entries); len(rest.List) > 0; {
 		page, left, err := e.overview.peekAt(ctx, e.queue, query, forward.Peek{}, rest)
 		if err != nil {
@@ -109,7 +109,7 @@ func (e *editor) skipRejected(ctx context.Context, entries []broker.PageEntry) e
 			switch {
 			case m.Moving:
 				continue
-			case m.State == admin.MessageInFlight && !m.TooLarge:
+			case m.State == operator.StateInFlight && !m.TooLarge:
 				e.result.InFlight++
 				if e.rejection != nil && m.ReceiveCount == receives[m.Position()] { // The target's rejection made the message invisible, not a receive.
 					e.result.Rejected++

@@ -9,6 +9,7 @@ import (
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/broker/forward"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/operator"
 )
 
 // StartReplay implements admin.Editor.
@@ -60,13 +61,13 @@ func (o *Overview) StartReplay(ctx context.Context, name string, r admin.ReplayR
 func (o *Overview) replayQuery(r *admin.ReplayRequest) (admin.MessageQuery, error) {
 	query := r.MessageQuery
 	now := o.opts.Now().UnixMilli()
-	query.State = admin.MessageDeleted
+	query.State = operator.StateDeleted
 	query.Limit = 0
 	query.BodyLimit = 0
 	query.PageToken = ""
 	query.Until = min(cmp.Or(query.Until, now), now)
 	switch {
-	case r.State != "" && r.State != admin.MessageDeleted:
+	case r.State != "" && r.State != operator.StateDeleted:
 		return query, invalidQuery("state is %.64q, but only deleted messages can be replayed", r.State)
 	case r.Newest:
 		return query, invalidQuery("newest does not apply to a replay, which keeps the order of the messages")

@@ -15,7 +15,7 @@ import (
 // with the last gaps, whose messages were just read, but postpones the wide ones. A plan that fits already costs no search.
 func (o *Overview) clearGaps(ctx context.Context, q *broker.Queue, query admin.MessageQuery, plan *operator.ReplayPlan) error {
 	unchecked := plan.UncheckedGaps()
-	pages := func(gap operator.Gap) int64 { return (gap.To - gap.From) / admin.MaxMessageLimit }
+	pages := func(gap operator.Gap) int64 { return (gap.To - gap.From) / operator.MaxMessageLimit }
 	slices.SortStableFunc(unchecked, func(a, b operator.Gap) int { return cmp.Compare(pages(b), pages(a)) })
 	excess := len(unchecked) - operator.MaxPlanGaps
 	for count := excess; excess > 0 && len(unchecked) > 0; count *= 2 {
@@ -25,7 +25,7 @@ func (o *Overview) clearGaps(ctx context.Context, q *broker.Queue, query admin.M
 		slices.SortFunc(gaps, func(a, b operator.Gap) int { return a.Start().Compare(b.Start()) })
 
 		// Search the messages in the queue first. One that is deleted meanwhile is then found by the second search.
-		for _, state := range []string{"", admin.MessageDeleted} {
+		for _, state := range []string{"", operator.StateDeleted} {
 			query.State = state
 			var err error
 			gaps, err = o.gapsWithoutMatch(ctx, q, query, gaps)
@@ -54,9 +54,9 @@ func (o *Overview) gapsWithoutMatch(ctx context.Context, q *broker.Queue, query 
 		}
 		query.Partition = &partition
 		query.Offset = from
-		query.Limit = admin.MaxMessageLimit
+		query.Limit = operator.MaxMessageLimit
 		if last := gaps[len(gaps)-1]; last.Partition == partition {
-			query.Limit = int(min(admin.MaxMessageLimit, last.To-from))
+			query.Limit = int(min(operator.MaxMessageLimit, last.To-from))
 		}
 		page, err := o.peek(ctx, q, &query, forward.Peek{})
 		if err != nil {

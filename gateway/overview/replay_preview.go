@@ -30,7 +30,7 @@ func (o *Overview) PreviewReplay(ctx context.Context, name string, r admin.Repla
 		return nil, err
 	}
 
-	out := &admin.ReplayPreview{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(), Sample: []admin.Message{}}
+	out := &admin.ReplayPreview{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(), Sample: []operator.Message{}}
 	var count *replayCount
 	if r.PageToken == "" {
 		count = newReplayCount(q, &query)
@@ -44,7 +44,7 @@ func (o *Overview) PreviewReplay(ctx context.Context, name string, r admin.Repla
 
 	// Bodies are needed only for the first few messages, which the preview shows as a sample.
 	room := max(0, admin.ReplaySampleSize-count.plan.Count)
-	query.Limit = cmp.Or(r.Limit, admin.MaxMessageLimit)
+	query.Limit = cmp.Or(r.Limit, operator.MaxMessageLimit)
 	query.BodyLimit = 1
 	if room > 0 {
 		query.BodyLimit = r.BodyLimit

@@ -71,7 +71,7 @@ func (r *replay) countPage(ctx context.Context, q *broker.Queue, query admin.Mes
 	if r.count == nil {
 		r.count = newReplayCount(q, &query)
 	}
-	query.Limit = admin.MaxMessageLimit
+	query.Limit = operator.MaxMessageLimit
 	count := *r.count // A failed page is retried from the same state.
 	count.plan = count.plan.Clone()
 	if _, err := r.overview.countPage(ctx, q, query, &count); err != nil {

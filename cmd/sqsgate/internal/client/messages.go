@@ -19,6 +19,7 @@ import (
 	"github.com/charmbracelet/x/term"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/human"
 )
 
@@ -30,7 +31,7 @@ type MessagesCommand struct{ kong.Plugins }
 // only field of a struct type.
 func NewMessagesCommand() MessagesCommand {
 	var c MessagesCommand
-	for _, action := range admin.MessageActions() {
+	for _, action := range operator.Actions() {
 		field := reflect.StructField{
 			Name: action.Verb(),
 			Type: reflect.TypeFor[editCommand](),
@@ -47,7 +48,7 @@ func NewMessagesCommand() MessagesCommand {
 
 // MessageVerbs returns the actions as the beginning of a sentence, such as "Delete, redrive or release".
 func MessageVerbs() string {
-	actions := admin.MessageActions()
+	actions := operator.Actions()
 	last := len(actions) - 1
 	text := actions[0].Verb()
 	for _, action := range actions[1:last] {
@@ -57,9 +58,9 @@ func MessageVerbs() string {
 }
 
 // selectedAction returns the action of the command that the parser has selected.
-func selectedAction(line *kong.Context) admin.MessageAction {
-	actions := admin.MessageActions()
-	i := slices.IndexFunc(actions, func(action admin.MessageAction) bool { return action.Name == line.Selected().Name })
+func selectedAction(line *kong.Context) operator.Action {
+	actions := operator.Actions()
+	i := slices.IndexFunc(actions, func(action operator.Action) bool { return action.Name == line.Selected().Name })
 	return actions[i]
 }
 
@@ -89,7 +90,7 @@ var errAllSkipped = errors.New("nothing was changed: every selected message was 
 const sampleMessages, sampleBytes = 5, 100
 
 // preview prints a sample of the selection, and counts it.
-func (c *editCommand) preview(ctx context.Context, streams Streams, action admin.MessageAction) (*admin.Preview, error) {
+func (c *editCommand) preview(ctx context.Context, streams Streams, action operator.Action) (*admin.Preview, error) {
 	queue := new(admin.Queue)
 	if err := c.fetch(ctx, "/api/queues/"+url.PathEscape(c.Queue), queue); err != nil {
 		return nil, err
@@ -161,7 +162,7 @@ func (c *moveCommand) Run(ctx context.Context, streams Streams, line *kong.Conte
 	return c.edit(ctx, streams, selectedAction(line), c.To)
 }
 
-func (c *editCommand) edit(ctx context.Context, streams Streams, action admin.MessageAction, to string) error {
+func (c *editCommand) edit(ctx context.Context, streams Streams, action operator.Action, to string) error {
 	change := &admin.Change{Action: action.Name, To: to, All: c.All}
 	if c.asks(streams) {
 		preview, err := c.preview(ctx, streams, action)
@@ -193,7 +194,7 @@ func (c *editCommand) edit(ctx context.Context, streams Streams, action admin.Me
 // editSender sends the pages of a change.
 type editSender struct {
 	selection *selection
-	action    admin.MessageAction
+	action    operator.Action
 	rejection error // the first rejection of a message that the change has got past
 }
 
@@ -214,7 +215,7 @@ func (s *editSender) send(ctx context.Context, e *admin.Edit) (*admin.EditResult
 }
 
 // ask describes a selection. Unless that is empty, it returns an error if the user does not confirm it.
-func (c *editCommand) ask(ctx context.Context, streams Streams, preview *admin.Preview, action admin.MessageAction, to string) error {
+func (c *editCommand) ask(ctx context.Context, streams Streams, preview *admin.Preview, action operator.Action, to string) error {
 	_, _ = fmt.Fprintf(streams.Stdout, "Selected %s, with %d in flight.\n", messageCount(int(preview.Count)), preview.InFlight)
 	if preview.Count == 0 {
 		return nil
@@ -274,7 +275,7 @@ func editValues(e *admin.Edit) url.Values {
 	return values
 }
 
-func printTally(streams Streams, action admin.MessageAction, t admin.Tally) {
+func printTally(streams Streams, action operator.Action, t admin.Tally) {
 	_, _ = fmt.Fprintf(streams.Stdout, "%s %s.\n", action.PastTense, messageCount(int(t.Changed)))
 	for _, skip := range t.Skips(action) {
 		if skip.Reason == admin.SkipNoSource {

@@ -15,6 +15,7 @@ import (
 
 	"sqsgate/config"
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/human"
 )
 
@@ -136,7 +137,7 @@ type truncations struct {
 	firstID string
 }
 
-func (t *truncations) note(m *admin.Message) {
+func (t *truncations) note(m *operator.Message) {
 	if m.Truncated() {
 		t.count++
 		t.firstID = cmp.Or(t.firstID, m.ID)
@@ -149,7 +150,7 @@ func (c *PeekCommand) checkExport(streams Streams, truncated truncations) error 
 	if !c.JSON || truncated.count == 0 {
 		return nil
 	}
-	if c.BodyLimit < admin.MaxBodyLimit {
+	if c.BodyLimit < operator.MaxBodyLimit {
 		_, _ = fmt.Fprintln(streams.Stderr, "Some messages are truncated. Raise --body-limit to 2MiB to export them whole.")
 		return nil
 	}
@@ -161,7 +162,7 @@ func (c *PeekCommand) checkExport(streams Streams, truncated truncations) error 
 }
 
 // printList prints the entries of a page as lines of JSON, or else with printEntry.
-func printList[T admin.Message | admin.BlockedGroup](to io.Writer, asJSON bool, list []T, printEntry func(*bytes.Buffer, *T)) error {
+func printList[T operator.Message | admin.BlockedGroup](to io.Writer, asJSON bool, list []T, printEntry func(*bytes.Buffer, *T)) error {
 	if asJSON {
 		return admin.WriteLines(to, list)
 	}
@@ -201,7 +202,7 @@ func printLine(out *bytes.Buffer, format string, args ...any) {
 
 // printMessage prints the fields that have a value, and then the body. Each line of the body has a
 // prefix, so that it cannot pass for a field or another message.
-func printMessage(out *bytes.Buffer, m *admin.Message) {
+func printMessage(out *bytes.Buffer, m *operator.Message) {
 	field := func(name, value string) {
 		if value != "" {
 			printLine(out, "  %-18s %s", name+":", value)
@@ -248,7 +249,7 @@ func printMessage(out *bytes.Buffer, m *admin.Message) {
 	out.WriteByte('\n')
 }
 
-func describeBody(b *admin.Body) string {
+func describeBody(b *operator.Body) string {
 	text := fmt.Sprintf("%d bytes", b.Size)
 	switch {
 	case b.LastError != "":

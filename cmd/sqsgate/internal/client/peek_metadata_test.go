@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"sqsgate/gateway/admin"
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/testing/testcheck"
 )
 
 func TestPeekPrintsHeadersThatAreNoAttributes(t *testing.T) {
 	t.Parallel()
-	var m admin.Message
+	var m operator.Message
 	testcheck.Must(t, json.Unmarshal([]byte(`{"metadata": [{"key": "a b", "value": "1"}, {"key": "c d", "value": "/w==", "base64": true}]}`), &m))
 
 	var out bytes.Buffer

@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/human"
 	"sqsgate/internal/retry"
 )
@@ -35,12 +36,12 @@ func (c *ReplayCommand) Validate() error {
 	switch {
 	case c.Status || c.Cancel:
 		return nil
-	case c.State != "" && c.State != admin.MessageDeleted:
+	case c.State != "" && c.State != operator.StateDeleted:
 		return errors.New("--state does not apply: only deleted messages can be replayed")
 	case c.Newest:
 		return errors.New("--newest does not apply: a replay keeps the order of the messages")
 	}
-	c.State = admin.MessageDeleted
+	c.State = operator.StateDeleted
 	return c.parse()
 }
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"sqsgate/codec"
-	"sqsgate/gateway/admin"
 	"sqsgate/gateway/console"
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
 )
@@ -20,7 +20,7 @@ func TestConsoleExportFailsForATruncatedMessage(t *testing.T) {
 	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		var compressed bytes.Buffer
 		w := gzip.NewWriter(&compressed)
-		_, err := w.Write(make([]byte, admin.MaxBodyLimit+1))
+		_, err := w.Write(make([]byte, operator.MaxBodyLimit+1))
 		testcheck.Must(t, err)
 		testcheck.Must(t, w.Close())
 		large := codec.Record{Data: compressed.Bytes(), Codec: 2}
@@ -32,7 +32,7 @@ func TestConsoleExportFailsForATruncatedMessage(t *testing.T) {
 
 		// After the first page, the download has begun, so only a broken connection can fail it.
 		s.CreateQueue("late", nil)
-		records := slices.Repeat([]codec.Record{{Data: []byte("x"), Codec: 1}}, admin.MaxMessageLimit)
+		records := slices.Repeat([]codec.Record{{Data: []byte("x"), Codec: 1}}, operator.MaxMessageLimit)
 		s.WriteRecords("/local/late", 0, "shop", append(records, large)...)
 		defer func() {
 			if err, _ := recover().(error); !errors.Is(err, http.ErrAbortHandler) {

@@ -35,18 +35,18 @@ func TestPeekAtAnyGateway(t *testing.T) {
 			testcheck.Must(t, json.Unmarshal([]byte(teststack.Text(attributes[name])), &ms))
 			return ms
 		}
-		first := admin.Message{
+		first := operator.Message{
 			ID: teststack.Text(sent["MessageId"]), State: "in_flight", ReceiveCount: 1, Group: "g", DeduplicationID: "1", SenderID: teststack.Text(attributes["SenderId"]),
 			Sent: millis("SentTimestamp"), FirstReceived: millis("ApproximateFirstReceiveTimestamp"),
 			Arrived:    millis("SentTimestamp"),
 			VisibleAt:  millis("ApproximateFirstReceiveTimestamp") + time.Minute.Milliseconds(),
 			Attributes: []operator.MessageAttribute{{Name: "key", Type: "Binary", Value: "AP8="}},
 			Producer:   home.ReadRecords("/local/q.fifo", 0)[0].ProducerID,
-			Body:       admin.Body{Text: "one", Size: 3, StoredSize: 3},
+			Body:       operator.Body{Text: "one", Size: 3, StoredSize: 3},
 		}
 		for _, at := range []*teststack.FleetMember{home, others[0]} {
 			page := at.PeekMessages("q.fifo/messages?limit=1")
-			if diff := cmp.Diff([]admin.Message{first}, page.Messages); diff != "" {
+			if diff := cmp.Diff([]operator.Message{first}, page.Messages); diff != "" {
 				t.Errorf("the first page at %s (-want +got):\n%s", at.Name, diff)
 			}
 			page = at.PeekMessages("q.fifo/messages?limit=1&page_token=" + page.NextPageToken)
@@ -97,11 +97,11 @@ func TestPeekDecodesBodiesWithinLimits(t *testing.T) {
 	if raw := s.AdminGet("q/messages?body_limit=5", http.StatusOK, &page); !strings.Contains(raw, `"a\u001b\u009b"`) {
 		t.Errorf("the control characters are not escaped: %q", raw)
 	}
-	var got []admin.Body
+	var got []operator.Body
 	for _, m := range page.Messages {
 		got = append(got, m.Body)
 	}
-	if diff := cmp.Diff([]admin.Body{
+	if diff := cmp.Diff([]operator.Body{
 		{Text: "a\x1b\u009b", Size: 4, StoredSize: len(small.Data), Encoding: "gzip"},
 		{
 			Binary: bomb.Data[:5], Size: len(bomb.Data), StoredSize: len(bomb.Data), Truncated: true, Encoding: "gzip",
@@ -127,7 +127,7 @@ func TestPeekEndsAPageAtItsSizeAndDecodingLimits(t *testing.T) {
 	} {
 		s.CreateQueue(name, nil)
 		s.WriteRecords("/local/"+name, 0, "writer", slices.Repeat([]codec.Record{c.record}, c.first+1)...)
-		page, err := s.Server.Overview().Messages(t.Context(), name, admin.MessageQuery{BodyLimit: admin.MaxBodyLimit})
+		page, err := s.Server.Overview().Messages(t.Context(), name, admin.MessageQuery{BodyLimit: operator.MaxBodyLimit})
 		testcheck.Must(t, err)
 		rest := s.PeekMessages(name + "/messages?page_token=" + page.NextPageToken)
 		if len(page.Messages) != c.first || len(rest.Messages) != 1 || rest.Messages[0].Offset != int64(c.first) {

@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/testing/teststack"
@@ -26,12 +27,12 @@ func TestAChangeTouchesOnlyThePreviewedPositions(t *testing.T) {
 			for i := range 10 {
 				s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": fmt.Sprint("m", i), "DelaySeconds": 60 * (i % 2)})
 			}
-			query := admin.MessageQuery{State: admin.MessageVisible, Newest: newest}
+			query := admin.MessageQuery{State: operator.StateVisible, Newest: newest}
 			positions := s.PreviewPositions("q", query)
 			s.WantEdit("q", "delete?contains=m4", admin.EditResult{Matched: 1, Changed: 1})
 			testcheck.Sleep(2 * time.Minute)
-			s.WantChange("q", admin.Change{Action: admin.ActionDelete, All: true}, func() {}, admin.Tally{})
-			change := admin.Change{Walk: admin.Walk{Query: query}, Action: admin.ActionDelete, Positions: positions}
+			s.WantChange("q", admin.Change{Action: operator.Delete, All: true}, func() {}, admin.Tally{})
+			change := admin.Change{Walk: admin.Walk{Query: query}, Action: operator.Delete, Positions: positions}
 			s.WantChange("q", change, func() {}, admin.Tally{Changed: 4, Unchanged: 1})
 			if got := slices.Sorted(slices.Values(s.DrainNow(u))); !slices.Equal(got, []string{"m1", "m3", "m5", "m7", "m9"}) {
 				t.Errorf("%q are left", got)
@@ -56,7 +57,7 @@ func TestARedriveKeepsTheOrderOfGroupsAcrossPages(t *testing.T) {
 		}
 		s.Receive(u, object{"MaxNumberOfMessages": 1, "VisibilityTimeout": 30})
 		s.WantEdit("q.fifo", "redrive?contains=a3&to=target.fifo", admin.EditResult{Matched: 1, Blocked: 1})
-		change := admin.Change{Action: admin.ActionRedrive, To: "target.fifo", Positions: s.PreviewPositions("q.fifo", admin.MessageQuery{})}
+		change := admin.Change{Action: operator.Redrive, To: "target.fifo", Positions: s.PreviewPositions("q.fifo", admin.MessageQuery{})}
 		s.WantChange("q.fifo", change, func() { testcheck.Sleep(time.Minute) }, admin.Tally{Changed: 1, InFlight: 1, Blocked: 2})
 		s.WantChange("q.fifo", change, func() {}, admin.Tally{Changed: 3, Unchanged: 1})
 		got := slices.DeleteFunc(s.DrainNow(target), func(body string) bool { return body == "b1" })
@@ -116,7 +117,7 @@ func TestAChangeSkipsWhatLiesBetweenItsPositions(t *testing.T) {
 		positions := s.PreviewPositions("q", admin.MessageQuery{Group: "a"})
 		s.SendGrouped("q", "a3")
 
-		s.WantChange("q", admin.Change{Action: admin.ActionDelete, All: true}, func() {}, admin.Tally{}) // Its preview was empty.
+		s.WantChange("q", admin.Change{Action: operator.Delete, All: true}, func() {}, admin.Tally{}) // Its preview was empty.
 		s.WantEdit("q", "delete?positions="+positions[0], admin.EditResult{Matched: 2, Changed: 2})
 		s.WantDrained("q", "b1", "a3")
 	})

@@ -13,6 +13,7 @@ import (
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/console"
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testfault"
 	"sqsgate/internal/testing/testserver"
@@ -123,7 +124,7 @@ func TestReplayDeadlinesCountFromTheRestore(t *testing.T) {
 
 		described := r.DescribeQueue("q")
 		for _, queue := range []*admin.Queue{&described, {}} { // The second does not tell its topic's retention period.
-			preview := admin.NewPreview(admin.MessageAction{}, queue)
+			preview := admin.NewPreview(operator.Action{}, queue)
 			testcheck.Must(t, preview.Add(new(r.PeekMessages("q/messages"))))
 			if until := time.UnixMilli(preview.ReplayableUntil); preview.Unreplayable != 0 || until.Sub(deadline).Abs() > 5*time.Second {
 				t.Errorf("%d messages cannot be replayed, and the others until %v; want 0 and %v", preview.Unreplayable, until, deadline)

@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/testing/testfault"
 	"sqsgate/internal/testing/teststack"
 )
@@ -146,7 +147,7 @@ func (r *neighborsRun) redrive(n *simNeighbor, rnd *rand.Rand) {
 		defer over()
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		_, err := m.Server.Overview().EditMessages(ctx, n.dead.name, admin.Edit{Action: admin.ActionRedrive, All: true})
+		_, err := m.Server.Overview().EditMessages(ctx, n.dead.name, admin.Edit{Action: operator.Redrive, All: true})
 		r.h.note("redrive of %s at %s: %v", n.dead.name, m.Name, err)
 	}
 }

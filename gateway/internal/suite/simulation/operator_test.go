@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/operator"
 	"sqsgate/gateway/overview"
 	"sqsgate/internal/testing/teststack"
 )
@@ -71,7 +72,7 @@ func (o *simOperator) work(ctx context.Context) {
 		in := object{"QueueUrl": o.url, "MessageBody": body, "MessageGroupId": teststack.GroupInShard(n%2, 2)}
 		if o.w.call(context.Background(), o.rnd, new(ask), "SendMessage", in) != nil { // Otherwise it may arrive at any time.
 			o.sent = append(o.sent, body)
-			o.edit(body, []string{"", admin.ActionDelete, admin.ActionDelete, admin.ActionRedrive, admin.ActionRelease}[o.rnd.IntN(5)])
+			o.edit(body, []string{"", operator.Delete, operator.Delete, operator.Redrive, operator.Release}[o.rnd.IntN(5)])
 		}
 		if n%simBatch == simBatch-1 {
 			o.retry("replay "+batch, func(ctx context.Context, at *overview.Overview) error {
@@ -91,7 +92,7 @@ func (o *simOperator) edit(body, action string) {
 		return
 	}
 	e := admin.Edit{Action: action, MessageQuery: admin.MessageQuery{Selection: admin.Selection{Contains: body}}}
-	if action == admin.ActionRedrive {
+	if action == operator.Redrive {
 		e.To = o.moved
 	}
 	o.retry(action+" "+body, func(ctx context.Context, at *overview.Overview) error {
@@ -113,7 +114,7 @@ func (o *simOperator) edit(body, action string) {
 func (o *simOperator) check() {
 	w := o.w
 	w.All[0].AwaitReplay(o.queue)
-	left := make(map[string]admin.Message)
+	left := make(map[string]operator.Message)
 	for _, m := range w.All[0].PeekMessages(o.queue + "/messages?limit=1000").Messages {
 		left[m.Body.Text] = m
 	}
@@ -137,13 +138,13 @@ func (o *simOperator) check() {
 		action := o.actions[body]
 		batch, _, _ := strings.Cut(body, " ")
 		m, present := left[body]
-		visible := action == admin.ActionRelease || time.Since(o.w.h.serverClock.RightTime(m.Arrived)) >= 900*time.Second
+		visible := action == operator.Release || time.Since(o.w.h.serverClock.RightTime(m.Arrived)) >= 900*time.Second
 		switch {
-		case present != (action == "" || action == admin.ActionRelease), m.ReceiveCount > 0, present && visible != (m.State == admin.MessageVisible):
+		case present != (action == "" || action == operator.Release), m.ReceiveCount > 0, present && visible != (m.State == operator.StateVisible):
 			w.T.Errorf("%s in %s is %+v after %q%s", body, o.queue, m, action, w.h.story())
-		case moved[body] > 1 || (moved[body] == 1) != (action == admin.ActionRedrive):
+		case moved[body] > 1 || (moved[body] == 1) != (action == operator.Redrive):
 			w.T.Errorf("%s was moved %d times after %q%s", body, moved[body], action, w.h.story())
-		case copied[body] != (action == admin.ActionDelete && o.actions[batch] != ""):
+		case copied[body] != (action == operator.Delete && o.actions[batch] != ""):
 			w.T.Errorf("%s of %s: replayed is %v after %q%s", body, o.queue, copied[body], action, w.h.story())
 		}
 	}

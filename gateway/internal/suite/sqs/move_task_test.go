@@ -13,6 +13,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/testing/teststack"
@@ -213,7 +214,7 @@ func TestRedriveLeavesItsOwnReturns(t *testing.T) {
 		s.SendGrouped(dead, "a1", "a2", "a3")
 
 		// The limit only ends a change that would not end by itself.
-		change := admin.Change{Walk: admin.Walk{Limit: 10}, Action: admin.ActionRedrive, To: jobs, All: true, Unconfirmed: true}
+		change := admin.Change{Walk: admin.Walk{Limit: 10}, Action: operator.Redrive, To: jobs, All: true, Unconfirmed: true}
 		s.WantChange(dead, change, func() { s.FailAll(jobs) }, admin.Tally{Changed: 3})
 		f.WantStored(jobs, "a1", "a2", "a3")
 	})

@@ -11,8 +11,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/codec"
-	"sqsgate/gateway/admin"
 	"sqsgate/gateway/console"
+	"sqsgate/gateway/operator"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/testing/teststack"
@@ -70,7 +70,7 @@ func TestWarningsOfAQueueThatIsTooLargeToRead(t *testing.T) {
 		s.CreateQueue("jobs", object{"RedrivePolicy": teststack.RedrivePolicy(s.dead, 1)})
 		provenance := codec.Provenance{SourceARN: teststack.QueueARNPrefix + s.billing, SentMillis: time.Now().UnixMilli()}
 		letter := codec.Moved(codec.Record{Codec: codec.Raw, Data: []byte("m")}, provenance)
-		s.WriteRecords("/local/dead", 0, "mover", slices.Repeat([]codec.Record{letter}, admin.MaxMessageLimit+1)...)
+		s.WriteRecords("/local/dead", 0, "mover", slices.Repeat([]codec.Record{letter}, operator.MaxMessageLimit+1)...)
 		testcheck.Elapse(time.Second)
 
 		s.wantRedriveWarnings("")
