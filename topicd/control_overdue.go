@@ -35,12 +35,6 @@ func (c *Control) SilenceAfter(method, scope string, n int) (undo func()) {
 	})
 }
 
-// onOverdue calls report when a client keeps a stalled call or a silent stream open for limit after it
-// lost a request or a response. This finds waits without a deadline, even if nobody is blocked by them yet.
-func (c *Control) onOverdue(limit time.Duration, report func(what string)) {
-	c.OnOverdueBy(OverdueLimits{Read: limit, WriteOpening: limit, Other: limit}, report)
-}
-
 // OverdueLimits says how long a client may wait after each kind of loss.
 type OverdueLimits struct {
 	// Read applies to the messages of a read session and to its status requests, which a read quota can delay.
@@ -50,7 +44,8 @@ type OverdueLimits struct {
 	Other        time.Duration
 }
 
-// OnOverdueBy reports overdue calls and streams as onOverdue does, with a separate limit for each kind of loss.
+// OnOverdueBy calls report when a client keeps a stalled call or a silent stream open for too long after it lost a
+// request or a response. This finds waits without a deadline, even if nobody is blocked by them yet.
 func (c *Control) OnOverdueBy(limits OverdueLimits, report func(what string)) {
 	c.overdue.Store(&overdue{limits, report})
 }

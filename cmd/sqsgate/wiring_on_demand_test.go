@@ -43,14 +43,14 @@ func TestSettingsReachTheComponentsOfQueuesAndTopics(t *testing.T) {
 		subscription + ".queues.access":             present,
 		subscription + ".clock.Remote":              true,
 
-		queue + ".rules.opts.MaxAnswerBytes":      9 << 20,
+		queue + ".rules.opts.MaxResponseBytes":    9 << 20,
 		queue + ".memory.limit":                   65 << 20,
 		queue + ".aside.budget.limit":             200001,
 		queue + ".client.readBound.Budget.limit":  100 << 20,
 		queue + ".window.opts.Clock.Remote":       true,
 		queue + ".window.account.budget.capacity": 17 << 20 / 64, // IDs of 64 bytes
 
-		partition + ".opts.MaxAnswerBytes":     9 << 20,
+		partition + ".opts.MaxResponseBytes":   9 << 20,
 		partition + ".memory.limit":            65 << 20,
 		partition + ".aside.budget.limit":      200001,
 		partition + ".cache.limit":             400 << 20,

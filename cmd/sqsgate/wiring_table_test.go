@@ -295,7 +295,7 @@ func limitWirings() []wiring {
 			"server.responses.limit": 130 << 20,
 			"consumer.memory.limit":  65 << 20,
 		}},
-		{flags: "--receive-max-response-bytes=9MiB", want: fields{"consumer.opts.MaxAnswerBytes": 9 << 20}},
+		{flags: "--receive-max-response-bytes=9MiB", want: fields{"consumer.opts.MaxResponseBytes": 9 << 20}},
 		{flags: "--available-memory=300MiB", want: fields{"consumer.opts.DeduplicationBytes": 22 << 20}},
 		{flags: "--body-cache-bytes=400MiB", want: fields{
 			"consumer.bodies.limit":                        400 << 20,

@@ -446,7 +446,7 @@ func (d *driver) configure(t *rapid.T) {
 	d.m.Configure(d.now, cfg)
 }
 
-func (d *driver) snapshot(t *rapid.T) {
+func (d *driver) snapshot(*rapid.T) {
 	d.snap = d.m.Snapshot(nil)
 	d.journal = nil
 }

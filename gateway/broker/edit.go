@@ -14,7 +14,7 @@ import (
 // Edit applies an operator's action, such as delete or redrive, to messages that Peek has found, in order. It returns
 // how many it has changed, even after an error. For a redrive, the callback names each message's destination queue. A
 // *consumer.UnmovableError does not stop the work, and is returned at the end.
-func (b *Broker) Edit(ctx context.Context, q *Queue, action operator.Action, entries []PageEntry, target func(*operator.Message) string) (changed int, err error) {
+func (b *Broker) Edit(ctx context.Context, action operator.Action, entries []PageEntry, target func(*operator.Message) string) (changed int, err error) {
 	for _, run := range byPartition(entries) {
 		e := &forward.Edit{Action: action.Name, Partition: run[0].Message.Partition}
 		for i := range run {

@@ -6,10 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"sqsgate/cluster/members"
 	"sqsgate/consumer"
 	"sqsgate/gateway/broker/forward"
-	"sqsgate/gateway/broker/homes"
 )
 
 // The linter finds a kind without a row. This test finds a row that is incomplete.
@@ -56,19 +54,6 @@ func TestEveryKindIsDescribed(t *testing.T) {
 		}
 	}
 }
-
-// remoteCluster has one other gateway, which owns every queue.
-type remoteCluster struct{ idleCluster }
-
-func (remoteCluster) Home(string) (home members.Member, here, ok bool) {
-	return members.Member{Name: "owner", Peer: "owner"}, false, true
-}
-
-// idleConns has no Do, so sending a request panics.
-type idleConns struct{ homes.Conns }
-
-func (idleConns) LastError(string) error { return nil }
-func (idleConns) Keep([]string)          {}
 
 // These retries end before they reach the consumer, which the broker here does not have.
 func TestRetriesInDoubt(t *testing.T) {

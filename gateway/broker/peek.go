@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 
 	"sqsgate/codec"
+	"sqsgate/codec/groupid"
 	"sqsgate/consumer"
-	"sqsgate/consumer/groupid"
 	"sqsgate/consumer/lease"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/broker/forward"

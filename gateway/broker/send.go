@@ -159,13 +159,13 @@ func (b *Broker) sendFIFO(ctx context.Context, q *Queue, messages []codec.Messag
 
 	results := make([]Sent, len(written))
 	for i, first := range written {
-		results[i] = b.sentAs(ctx, q, first)
+		results[i] = b.sentAs(q, first)
 	}
 	return pick(results, indexOf)
 }
 
 // sentAs builds the result of a FIFO send from the stored message's position. For a duplicate, that is the original's position.
-func (b *Broker) sentAs(ctx context.Context, q *Queue, first consumer.Written) Sent {
+func (b *Broker) sentAs(q *Queue, first consumer.Written) Sent {
 	if first.Err != nil {
 		return Sent{Err: first.Err}
 	}

@@ -28,7 +28,7 @@ const (
 )
 
 // positionTag is the beginning of the protobuf field that holds a position.
-var positionTag = protowire.AppendVarint(protowire.AppendTag(nil, protowire.MaxValidNumber, protowire.BytesType), positionBytes)
+var positionTag = protowire.AppendVarint(protowire.AppendTag(nil, protowire.MaxValidNumber, protowire.BytesType), positionBytes) //nolint:gochecknoglobals // it is never modified
 
 // ErrDataLost means that the server has lost data that this process has seen, so the process's state is invalid. Its
 // text is that of topicd's rejection.

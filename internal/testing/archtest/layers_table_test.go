@@ -28,7 +28,7 @@ var layers = []layer{
 	{"gateway/auth", []string{"gateway/api", "gateway/auth/policy", "gateway/auth/sigv4", "gateway/broker", "gateway/catalog", "gateway/sns", "gateway/sns/fanout", "gateway/sns/topics", "internal/..."}, "access control; it only reads the catalog"},
 	{"gateway/auth/policy", nil, "the pure evaluation of access policies"},
 	{"gateway/auth/sigv4", []string{"gateway/api"}, "the verification of signatures"},
-	{"gateway/broker", []string{"gateway/api", "gateway/broker/...", "gateway/catalog", "gateway/operator", "gateway/sns", "gateway/sns/filter", "gateway/sns/topics", "gateway/traffic", "cluster/packed", "consumer", "consumer/groupid", "consumer/lease", "partition", "partition/meter/prom", "partition/writes", "codec", "internal/..."}, "the queue operations that all APIs share"},
+	{"gateway/broker", []string{"gateway/api", "gateway/broker/...", "gateway/catalog", "gateway/operator", "gateway/sns", "gateway/sns/filter", "gateway/sns/topics", "gateway/traffic", "cluster/packed", "consumer", "codec/groupid", "consumer/lease", "partition", "partition/meter/prom", "partition/writes", "codec", "internal/..."}, "the queue operations that all APIs share"},
 	{"gateway/broker/forward", []string{"codec"}, "the messages between gateways"},
 	{"gateway/broker/homes", []string{"cluster/members", "cluster/peers", "consumer", "internal/..."}, "the routing of an operation to the queue owner; it knows no operation"},
 	{"gateway/broker/movetask", []string{"gateway/catalog", "gateway/operator", "consumer", "internal/..."}, "runs move tasks and replays; it is given the broker as an interface"},
@@ -66,7 +66,7 @@ var layers = []layer{
 
 	{"consumer", []string{"consumer/...", "partition/...", "codec", "internal/..."}, "the consumer; the gateway calls it, never the other way"},
 	{"consumer/follow", []string{"codec"}, "what the consumer knows of a reader with its own positions"},
-	{"consumer/groupid", []string{"codec"}, "the names of message groups"},
+	{"codec/groupid", []string{"codec"}, "the names of message groups"},
 	{"consumer/internal/bodies", []string{"internal/ydb"}, "the cache of messages; it reads nothing, and knows no lease"},
 	{"consumer/internal/commit", []string{"consumer/internal/topology", "internal/retry", "internal/ydb"}, "the committer; it knows offsets and the topology, but no owner"},
 	{"consumer/internal/dedup", []string{"consumer/lease", "internal/clock"}, "the keys and the window of FIFO sends; it knows no owner, log or journal"},
@@ -91,7 +91,7 @@ var layers = []layer{
 
 	{"publisher", nil, "for programs that send to queues; no server package imports it"},
 	{"worker", []string{"codec"}, "for programs that consume queues; no server package imports it"},
-	{"topicclient", []string{"gateway/api", "consumer/groupid", "partition", "codec", "internal/retry", "internal/ydb"}, "for programs that use the Topic API; no server package imports it"},
+	{"topicclient", []string{"gateway/api", "codec/groupid", "partition", "codec", "internal/retry", "internal/ydb"}, "for programs that use the Topic API; no server package imports it"},
 
 	{"internal/audit", nil, "a leaf"},
 	{"internal/certs", []string{"internal/textfile"}, "reads and reloads certificates"},

@@ -212,7 +212,7 @@ func TestRestoreKeepsOnlyTheHandlesOfSavedMessages(t *testing.T) {
 	for _, queue := range []string{"q", "q.fifo"} {
 		for _, shards := range []int{1, 3} {
 			t.Run(fmt.Sprint(queue, " ", shards), func(t *testing.T) {
-				runRestorable(t, func(t *testing.T, r *restorable) {
+				runRestorable(t, func(_ *testing.T, r *restorable) {
 					r.CreateQueue(queue, teststack.Sharded(queue, shards, "VisibilityTimeout", "600"))
 					take := func(body string) object {
 						params := object{"QueueUrl": queue, "MessageBody": body, "MessageGroupId": teststack.GroupInShard(shards-1, shards)}
