@@ -74,8 +74,8 @@ func getEveryRoute(t *testing.T, d *Deployment) {
 			routes = append(routes, strings.Split(row, `"`)[1])
 		}
 	}
-	routes = append(routes, tableRows(t, "internal/console/console.go", `mux\.Handle(?:Func)?\("(?:GET )?([^"]+)"`)...)
-	for _, tab := range tableRows(t, "internal/console/*.go", `"(/[\w-]+)": +c\.\w+View`) {
+	routes = append(routes, tableRows(t, "console/console.go", `mux\.Handle(?:Func)?\("(?:GET )?([^"]+)"`)...)
+	for _, tab := range tableRows(t, "console/*.go", `"(/[\w-]+)": +c\.\w+View`) {
 		routes = append(routes, "/ui/queues/{name}"+tab)
 	}
 
