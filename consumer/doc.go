@@ -25,7 +25,7 @@ package consumer
 //
 // # Terms
 //
-//	owner        the goroutine that serves one partition; the gateway that runs it "owns the queue"
+//	owner        the partition owner, a goroutine that serves one partition; the gateway that runs it "owns the queue"
 //	machine      a partition's lease.Machine
 //	op           one state change in the journal
 //	load         to read a message from the topic and pass it to the machine

@@ -75,7 +75,7 @@ type outcome struct {
 	// catalog is set if the responding gateway found the queue deleted. It is that gateway's offset in the catalog's log,
 	// which the sender then catches up with.
 	catalog int64
-	// term is set if the attempt was rejected as stale. It is the fencing epoch that the retry must carry (see stamps.go).
+	// term is set if the attempt was rejected as stale. It is the one that the retry must carry (see stamps.go).
 	term uint64
 
 	// throttledAgo is how long ago the responding gateway's sends to the topic were last throttled, or 0. Only opDepth sets it.

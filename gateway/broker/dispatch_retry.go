@@ -25,7 +25,7 @@ type attempt struct {
 	which  []int     // the original indexes of the entries that remain in op
 
 	stamped  forward.Stamp // fencing token of the last attempt; see stamps.go
-	term     uint64        // the owner's fencing epoch, if it rejected the last attempt as stale
+	term     uint64        // the owner's term, if it rejected the last attempt as stale
 	viaRelay bool          // the last attempt went through a third gateway
 	lost     bool          // an attempt got no response
 }

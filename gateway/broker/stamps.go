@@ -48,7 +48,7 @@ func (s *stamper) first() forward.Stamp {
 // generation.
 func (s *stamper) revoke(generation uint64) { s.generation.CompareAndSwap(generation, generation+1) }
 
-// term returns the last known fencing epoch of another gateway, or 0.
+// term returns the last known term of another gateway, or 0.
 func (s *stamper) term(owner string) uint64 {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -86,7 +86,7 @@ func (a *attempt) revoke() {
 	}
 }
 
-// learnTerm records the fencing epoch that came with a rejection, for use in the retry and in later operations. The
+// learnTerm records the term that came with a rejection, for use in the retry and in later operations. The
 // retry keeps its own copy, because a relayed request may reach a different gateway than the one that the epoch is
 // cached under.
 func (a *attempt) learnTerm(term uint64) {
@@ -111,7 +111,7 @@ type runningAttempt struct {
 	done      chan struct{}
 }
 
-// begin registers a forwarded attempt as running, and returns the current fencing epoch. It fails if the fencing token
+// begin registers a forwarded attempt as running, and returns the current term. It fails if the fencing token
 // is stale. If an earlier attempt of the same operation is still running, it returns that attempt and registers
 // nothing. The channel identifies the cluster membership, and a different channel starts a new epoch.
 func (a *admissions) begin(stamp *forward.Stamp, view <-chan struct{}, own *runningAttempt) (earlier *runningAttempt, term uint64, err error) {
