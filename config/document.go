@@ -52,16 +52,13 @@ func invalidLine(text []byte) int {
 	return 1 + slices.IndexFunc(bytes.Split(text, []byte("\n")), func(line []byte) bool { return !utf8.Valid(line) })
 }
 
-// specialSpace matches a space that YAML takes for text, in a place where the author meant a separator.
-var specialSpace = regexp.MustCompile(`(?:^|:)([^\P{Zs} ]|[\x{200B}\x{FEFF}])`)
-
 // checkScalars rejects unquoted values that are valid YAML, but silently differ from what they look like. Such a value
 // could leave a port without its token, lift a Deny, or make a filter policy drop messages.
 func checkScalars(n *yaml.Node) error {
 	const quoted = yaml.SingleQuotedStyle | yaml.DoubleQuotedStyle | yaml.LiteralStyle | yaml.FoldedStyle
 	if n.Kind == yaml.ScalarNode && n.Style&quoted == 0 {
-		if match := specialSpace.FindStringSubmatch(n.Value); match != nil {
-			return fmt.Errorf("line %d has the special space %U; replace it with an ordinary one, or put the text in quotes", n.Line, []rune(match[1])[0])
+		if space, found := human.MisplacedSpace(n.Value); found {
+			return fmt.Errorf("line %d has the special space %U; replace it with an ordinary one, or put the text in quotes", n.Line, space)
 		}
 		if hasOwnTag := !strings.HasPrefix(n.ShortTag(), "!!"); n.Value == "" && (n.Anchor != "" || hasOwnTag) {
 			return fmt.Errorf("line %d has an anchor or a tag without a value; put a text that begins with & or ! in quotes", n.Line)

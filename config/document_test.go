@@ -80,7 +80,7 @@ func TestManyQueuesMayShareAnAnchor(t *testing.T) {
 }
 
 func TestSpecialSpacesInsideTextStay(t *testing.T) {
-	c, _, err := parse(t, []string{"--config={file}"}, nil, "queues: [{name: q, tags: {a: 10\u00a0km, b: '\u00a0x'}}]\n")
+	c, _, err := parse(t, []string{"--config={file}"}, nil, "queues: [{name: q, tags: {a: 10\u00a0km, c: 担当:\u3000山田, b: '\u00a0x'}}]\n")
 	testcheck.Must(t, err)
 	if tags := c.Queues[0].Tags; tags["a"] != "10\u00a0km" || tags["b"] != "\u00a0x" {
 		t.Errorf("the tags are %q", tags)

@@ -8,6 +8,8 @@ import (
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
+
+	"sqsgate/internal/human"
 )
 
 // WriteYAML prints the configuration in the format of the --config file, with secrets masked.
@@ -99,9 +101,10 @@ func toBlockStyle(n *yaml.Node) {
 }
 
 // quoteIfMisread quotes a text that would not be read back as the encoder writes it: a block that starts with a tab
-// or an empty line, and the merge key.
+// or an empty line, the merge key, and what checkScalars rejects.
 func quoteIfMisread(n *yaml.Node) {
-	if strings.IndexFunc(n.Value, unicode.IsSpace) == 0 || n.Value == "<<" {
+	_, misplaced := human.MisplacedSpace(n.Value)
+	if misplaced || strings.IndexFunc(n.Value, unicode.IsSpace) == 0 || n.Value == "<<" {
 		n.Tag = "!!str"
 		n.Style = yaml.DoubleQuotedStyle
 	}

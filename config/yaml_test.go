@@ -14,7 +14,7 @@ import (
 func TestAnyTextIsPrintedAndReadBack(t *testing.T) {
 	for _, text := range []string{
 		"\t{\n\t\t\"kind\": [\"paid\"]\n\t}\n", "\n\ta", "\n", "  a\nb", "a\n\tb\n\n", "a\r\nb", "a\u2028b", "\u00a0a",
-		"<<", "a: b, [c]", "# a", "it's", "007", "null", "yes", strings.Repeat("long ", 50),
+		"<<", "a: b, [c]", "owner:\u00a0ops", "\u200bx", "# a", "it's", "007", "null", "yes", strings.Repeat("long ", 50),
 	} {
 		texts := map[string]string{text: text}
 		var want Config

@@ -7,6 +7,8 @@ import (
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
+
+	"sqsgate/internal/human"
 )
 
 // WriteYAML prints the plan as a file for --definitions or --config to out, and then its notes to notes.
@@ -71,11 +73,12 @@ func sourceTexts(values map[string]string) map[sourceText]sourceText {
 }
 
 // MarshalYAML puts double quotes around text that would not be read back as the encoder writes it: a
-// block that starts with a tab or an empty line, and the merge key.
+// block that starts with a tab or an empty line, the merge key, and a special space that the server rejects.
 func (s sourceText) MarshalYAML() (any, error) {
 	text := string(s)
 	startsWithSpace := strings.IndexFunc(text, unicode.IsSpace) == 0
-	if startsWithSpace || text == "<<" {
+	_, misplaced := human.MisplacedSpace(text)
+	if startsWithSpace || misplaced || text == "<<" {
 		return &yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: text}, nil
 	}
 	return text, nil

@@ -14,7 +14,7 @@ import (
 
 func TestWrittenTextIsReadBack(t *testing.T) {
 	for _, text := range []string{
-		"\u3000注文", "\u00a0x", "a\n\u00a0b", "a: \u2003b", "a\\\u2003b", "\t{\n}", " a\nb", "\na", "\n", "a\n\tb", "a\r\nb", "null", "<<", "# x", "true", "12",
+		"\u3000注文", "owner:\u00a0ops", "\u200bx", "\u00a0x", "a\n\u00a0b", "a: \u2003b", "a\\\u2003b", "\t{\n}", " a\nb", "\na", "\n", "a\n\tb", "a\r\nb", "null", "<<", "# x", "true", "12",
 	} {
 		values := map[string]string{text: text}
 		want := Plan{

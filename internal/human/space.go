@@ -1,0 +1,15 @@
+package human
+
+import "regexp"
+
+var misplacedSpace = regexp.MustCompile(`(?:^|[\w-]:)([^\P{Zs} ]|[\x{200B}\x{FEFF}])`)
+
+// MisplacedSpace returns the first special space, such as a non-breaking one, that begins a text or follows what looks
+// like a key and its colon. In unquoted YAML, such a space looks like a separator, but is part of the text.
+func MisplacedSpace(text string) (space rune, found bool) {
+	match := misplacedSpace.FindStringSubmatch(text)
+	if match == nil {
+		return 0, false
+	}
+	return []rune(match[1])[0], true
+}
