@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,9 @@ import (
 
 // A pool with Options.Application does some checks that a gateway does not need. No catalog tells it of a recreated
 // topic. Its caller also gets one result for a whole call, and repeats the whole call after a failure.
+
+// staleLimit is how long a description may show an older topic before that topic counts as restored from a backup.
+const staleLimit = 30 * time.Second
 
 // confirmIdentity checks that a session that has just opened belongs to the topic of the partition map. A session names
 // its topic only by path, so it also opens on a recreated topic, whose partitions have other key ranges.
@@ -40,11 +44,19 @@ func (t *topic) checkIdentity(topicID string) error {
 	m := t.known()
 	switch {
 	case !t.pool.opts.Application, m == nil, ydb.SameTopic(topicID, m.topicID):
+		t.staleSince.Store(nil)
 		return nil
-	case ydb.Predates(topicID, m.topicID):
+	case ydb.Predates(topicID, m.topicID) && t.noteStale() < staleLimit:
 		return fmt.Errorf("%w: the description of %s is that of a deleted topic", ErrMap, t.path)
 	}
 	return ErrReplaced
+}
+
+// noteStale records a description of an older topic, and returns how long all descriptions have shown one.
+func (t *topic) noteStale() time.Duration {
+	since := cmp.Or(t.staleSince.Load(), new(time.Now()))
+	t.staleSince.Store(since)
+	return time.Since(*since)
 }
 
 // continuesCall reports whether the next queued message must wait, because its call has a request in flight. The server

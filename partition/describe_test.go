@@ -172,3 +172,30 @@ func TestVanishedPartition(t *testing.T) {
 		closePool(t, p)
 	})
 }
+
+// A restore brings a deleted topic back with its old ID. A stale description shows that ID only briefly.
+func TestApplicationFollowsAnOlderTopicThatPersists(t *testing.T) {
+	withScripted(t, Options{Application: true}, func(t *testing.T, _ *scripted, p *Pool) {
+		m, err := p.Map(t.Context(), standard.Path)
+		testcheck.Must(t, err)
+		m.topicID = "20/1"
+
+		for i, step := range []struct {
+			after time.Duration
+			id    string
+			want  error
+		}{
+			{0, "10/1", ErrMap},
+			{20 * time.Second, "20/1", nil},
+			{20 * time.Second, "10/1", ErrMap},
+			{20 * time.Second, "10/1", ErrMap},
+			{10 * time.Second, "10/1", ErrReplaced},
+		} {
+			topic := p.topic(standard.Path)
+			testcheck.Sleep(step.after)
+			if err := topic.checkIdentity(step.id); !errors.Is(err, step.want) {
+				t.Fatalf("step %d: got %v, want %v", i, err, step.want)
+			}
+		}
+	})
+}
