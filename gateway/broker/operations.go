@@ -18,8 +18,9 @@ func (b *Broker) Receive(ctx context.Context, q *Queue, r consumer.ReceiveReques
 	b.Catalog.NoteReceive(&q.Queue)
 
 	// DecodeBodies may have to undo the receive of any message but the first. That must happen before its visibility
-	// timeout ends, or the message can be dead-lettered although no client has seen it.
-	if q.decodesBodies && r.Visibility < returnTimeout {
+	// timeout ends, or the message can be dead-lettered although no client has seen it. Without a dead-letter queue, the
+	// limit would do more harm than a receive count that is too high: a message that is not deleted would hide all others.
+	if q.decodesBodies && q.spec.Settings.MaxReceiveCount > 0 && r.Visibility < returnTimeout {
 		r.Max = 1
 	}
 

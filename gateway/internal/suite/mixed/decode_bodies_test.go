@@ -238,10 +238,16 @@ func TestOnlyAShortVisibilityTimeoutLimitsADecodingReceive(t *testing.T) {
 	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		for i, c := range []struct {
 			decodes, timeout string
+			deadLetters      bool
 			want             int
-		}{{"true", "4", 1}, {"true", "5", 3}, {"false", "0", 3}} {
+		}{{"true", "4", true, 1}, {"true", "5", true, 3}, {"false", "0", true, 3}, {"true", "0", false, 3}} {
 			name := fmt.Sprint("events", i)
-			queue := s.CreateQueue(name, object{"YdbDecodeBodies": c.decodes, "VisibilityTimeout": c.timeout})
+			attributes := object{"YdbDecodeBodies": c.decodes, "VisibilityTimeout": c.timeout}
+			if c.deadLetters {
+				s.CreateQueue(name+"-dead", nil)
+				attributes["RedrivePolicy"] = teststack.RedrivePolicy(name+"-dead", 5)
+			}
+			queue := s.CreateQueue(name, attributes)
 			s.WriteRecords("/local/"+name, 0, "", records...)
 			if got := s.Receive(queue, nil); len(got) != c.want {
 				t.Errorf("%+v: received %d messages", c, len(got))
