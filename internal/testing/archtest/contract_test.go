@@ -40,7 +40,8 @@ func TestYDBContract(t *testing.T) {
 	var checked []*checkedPackage
 	for _, p := range loader.packages {
 		folder, ours := strings.CutPrefix(p.ImportPath, module+"/")
-		if ours && !within(folder, "topicd") && folder != gatewayHarness && p.usesProtocol() {
+		serverSide := within(folder, "topicd") || folder == "internal/testing/topictest"
+		if ours && !serverSide && folder != gatewayHarness && p.usesProtocol() {
 			checked = append(checked, loader.check(t, p))
 		}
 	}

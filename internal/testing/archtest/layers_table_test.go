@@ -21,7 +21,7 @@ var layers = []layer{
 	{"config", []string{"gateway/api", "gateway/sns", "gateway/sns/declared", "codec", "internal/human", "internal/textfile", "internal/yamlalias"}, "settings are plain data; names and numbers come from where they are used"},
 	{"config/ydbsettings", []string{"config", "internal/ydb"}, "translates settings into the options of a connection"},
 
-	{"gateway", []string{"gateway/...", "consumer/...", "partition/...", "codec", "internal/..."}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
+	{"gateway", []string{"gateway/...", "consumer/...", "partition/...", "codec/...", "internal/..."}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
 	{"gateway/admin", []string{"gateway/api", "gateway/browser", "gateway/catalog", "gateway/operator", "gateway/sns", "gateway/sns/topics", "gateway/wire", "internal/..."}, "the admin port; it is given the gateway as interfaces"},
 	{"gateway/api", []string{"gateway/auth/policy", "codec"}, "the pure rules of the SQS API"},
 	{"gateway/apierr", []string{"gateway/api", "gateway/auth/sigv4", "gateway/broker", "gateway/catalog", "gateway/sns", "gateway/wire", "consumer", "internal/ydb"}, "the tables of the errors that clients see"},
@@ -64,7 +64,7 @@ var layers = []layer{
 	{"cluster/packed", nil, "a leaf"},
 	{"cluster/peers", []string{"cluster/packed", "internal/repeats"}, "requests from gateway to gateway: bytes"},
 
-	{"consumer", []string{"consumer/...", "partition/...", "codec", "internal/..."}, "the consumer; the gateway calls it, never the other way"},
+	{"consumer", []string{"consumer/...", "partition/...", "codec/...", "internal/..."}, "the consumer; the gateway calls it, never the other way"},
 	{"consumer/follow", []string{"codec"}, "what the consumer knows of a reader with its own positions"},
 	{"codec/groupid", []string{"codec"}, "the names of message groups"},
 	{"consumer/internal/bodies", []string{"internal/ydb"}, "the cache of messages; it reads nothing, and knows no lease"},
