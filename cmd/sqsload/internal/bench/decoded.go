@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"path/filepath"
 	"strconv"
 	"sync/atomic"
@@ -20,6 +21,7 @@ import (
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/internal/retry"
 )
 
 const (
@@ -169,7 +171,13 @@ func (b *textBacklog) receive(ctx context.Context, endpoint sqs.Endpoint, queue 
 		}
 
 		var err error
-		if messages, err = conn.Receive(queue, 10, time.Second, messages[:0]); err != nil {
+		messages, err = conn.Receive(queue, 10, time.Second, messages[:0])
+		if failure, ok := errors.AsType[*sqs.Failure](err); ok && failure.Status == http.StatusServiceUnavailable {
+			// Large decoded bodies can fill the server's memory for responses. An SDK retries too.
+			retry.Wait(ctx, 10*time.Millisecond, nil)
+			continue
+		}
+		if err != nil {
 			return fmt.Errorf("%s: receiving: %w", b.name(), err)
 		}
 		if len(messages) == 0 {
