@@ -47,7 +47,7 @@ func (t *topic) checkIdentity(topicID string) error {
 		t.staleSince.Store(nil)
 		return nil
 	case ydb.Predates(topicID, m.topicID) && t.noteStale() < staleLimit:
-		return fmt.Errorf("%w: the description of %s is that of a deleted topic", ErrMap, t.path)
+		return fmt.Errorf("%w: the description of %s is that of a deleted topic", errMap, t.path)
 	}
 	return ErrReplaced
 }

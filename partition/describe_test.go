@@ -185,10 +185,10 @@ func TestApplicationFollowsAnOlderTopicThatPersists(t *testing.T) {
 			id    string
 			want  error
 		}{
-			{0, "10/1", ErrMap},
+			{0, "10/1", errMap},
 			{20 * time.Second, "20/1", nil},
-			{20 * time.Second, "10/1", ErrMap},
-			{20 * time.Second, "10/1", ErrMap},
+			{20 * time.Second, "10/1", errMap},
+			{20 * time.Second, "10/1", errMap},
 			{10 * time.Second, "10/1", ErrReplaced},
 		} {
 			topic := p.topic(standard.Path)

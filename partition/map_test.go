@@ -116,7 +116,7 @@ func TestMapErrors(t *testing.T) {
 		"empty range":  {{ID: 0, Active: true, To: a}, {ID: 1, Active: true, From: a, To: a}, {ID: 2, Active: true, From: a}},
 		"own ancestor": {{ID: 0, Parents: []int64{1}}, {ID: 1, Active: true, Parents: []int64{0}}},
 	} {
-		if _, err := newMap(infos); !errors.Is(err, ErrMap) {
+		if _, err := newMap(infos); !errors.Is(err, errMap) {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}
@@ -135,7 +135,7 @@ func TestMapIgnoresAChainThatIsNotInByteOrder(t *testing.T) {
 			t.Errorf("key %s: partition %d, want %d", hash, got, want)
 		}
 	}
-	if _, err := newMap(infos[:2]); !errors.Is(err, ErrMap) {
+	if _, err := newMap(infos[:2]); !errors.Is(err, errMap) {
 		t.Errorf("a chain without its end: %v", err)
 	}
 }

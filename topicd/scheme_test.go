@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/topicd/store"
+
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Discovery_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
@@ -307,7 +309,7 @@ func TestLockedAndCorrupt(t *testing.T) {
 	dir := t.TempDir()
 	ts := start(t, Options{DataDir: dir})
 	ts.createTopic(t, "t", 1)
-	if _, err := New(Options{DataDir: dir}); !errors.Is(err, ErrLocked) || !strings.Contains(err.Error(), dir) {
+	if _, err := New(Options{DataDir: dir}); !errors.Is(err, store.ErrLocked) || !strings.Contains(err.Error(), dir) {
 		t.Errorf("second server on the directory: %v", err)
 	}
 	ts.stop()

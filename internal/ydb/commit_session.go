@@ -12,9 +12,9 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
-// ErrRevoked ends a CommitSession when the server revokes one of its partitions. That happens when another session
+// errRevoked ends a CommitSession when the server revokes one of its partitions. That happens when another session
 // wants the partition, when its offset is committed outside the session, and when the server's balancer restarts.
-var ErrRevoked = errors.New("the server revoked a partition")
+var errRevoked = errors.New("the server revoked a partition")
 
 // CommitRequest says what a CommitSession commits.
 type CommitRequest struct {
@@ -196,7 +196,7 @@ func (s *CommitSession) run() {
 // handle records one message. s.mu is held.
 func (s *CommitSession) handle(msg *Ydb_Topic.StreamReadMessage_FromServer) error {
 	if msg.GetStopPartitionSessionRequest() != nil {
-		return ErrRevoked
+		return errRevoked
 	}
 	if start := msg.GetStartPartitionSessionRequest(); start != nil {
 		p := &partitionSession{

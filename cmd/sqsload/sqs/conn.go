@@ -205,10 +205,10 @@ func (c *Conn) read() (status int, queryError string, err error) {
 	}
 	// HTTP/1.1 200 OK
 	if len(line) < 12 || !bytes.HasPrefix(line, []byte("HTTP/1.")) || line[8] != ' ' {
-		return 0, "", fmt.Errorf("%w: status line %q", ErrResponse, line)
+		return 0, "", fmt.Errorf("%w: status line %q", errResponse, line)
 	}
 	if status, err = strconv.Atoi(string(line[9:12])); err != nil {
-		return 0, "", fmt.Errorf("%w: status line %q", ErrResponse, line)
+		return 0, "", fmt.Errorf("%w: status line %q", errResponse, line)
 	}
 	length := -1
 	chunked := false
@@ -225,7 +225,7 @@ func (c *Conn) read() (status int, queryError string, err error) {
 		switch {
 		case is(name, "content-length"):
 			if length, err = strconv.Atoi(string(value)); err != nil || length < 0 {
-				return 0, "", fmt.Errorf("%w: content length %q", ErrResponse, value)
+				return 0, "", fmt.Errorf("%w: content length %q", errResponse, value)
 			}
 		case is(name, "transfer-encoding"):
 			chunked = is(value, "chunked")
@@ -242,7 +242,7 @@ func (c *Conn) read() (status int, queryError string, err error) {
 	case length >= 0:
 		err = c.readBytes(length)
 	default:
-		err = fmt.Errorf("%w: neither Content-Length nor chunked encoding", ErrResponse)
+		err = fmt.Errorf("%w: neither Content-Length nor chunked encoding", errResponse)
 	}
 	return status, queryError, err
 }
@@ -256,7 +256,7 @@ func (c *Conn) readChunks() error {
 		size, _, _ := bytes.Cut(line, []byte(";"))
 		n, err := strconv.ParseUint(string(size), 16, 31)
 		if err != nil {
-			return fmt.Errorf("%w: chunk size %q", ErrResponse, size)
+			return fmt.Errorf("%w: chunk size %q", errResponse, size)
 		}
 		if n == 0 {
 			break
@@ -265,7 +265,7 @@ func (c *Conn) readChunks() error {
 			return err
 		}
 		if line, err := c.line(); err != nil || len(line) != 0 {
-			return fmt.Errorf("%w: no line end after a chunk", ErrResponse)
+			return fmt.Errorf("%w: no line end after a chunk", errResponse)
 		}
 	}
 	for { // trailers
@@ -278,7 +278,7 @@ func (c *Conn) readChunks() error {
 func (c *Conn) readBytes(n int) error {
 	have := len(c.response)
 	if n > maxResponse-have {
-		return fmt.Errorf("%w: more than %d bytes", ErrResponse, maxResponse)
+		return fmt.Errorf("%w: more than %d bytes", errResponse, maxResponse)
 	}
 	if cap(c.response) < have+n {
 		c.response = append(make([]byte, 0, 2*(have+n)), c.response...)

@@ -244,7 +244,7 @@ func TestRemoteIsRejected(t *testing.T) {
 }
 
 func TestSigned(t *testing.T) {
-	if _, err := NewSigner(func(string) string { return "" }); !errors.Is(err, ErrNoCredentials) {
+	if _, err := NewSigner(func(string) string { return "" }); !errors.Is(err, errNoCredentials) {
 		t.Errorf("without keys: %v", err)
 	}
 	sign, err := NewSigner(func(name string) string {

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// ErrResponse means that the server's response could not be parsed.
-var ErrResponse = errors.New("malformed response")
+// errResponse means that the server's response could not be parsed.
+var errResponse = errors.New("malformed response")
 
 // Failure is an error response from the server.
 type Failure struct {
@@ -31,7 +31,7 @@ func Code(err error) string {
 	switch {
 	case errors.As(err, &rejected):
 		return rejected.Code
-	case errors.Is(err, ErrResponse):
+	case errors.Is(err, errResponse):
 		return "malformed answer"
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.As(err, &network) && network.Timeout():
 		return "timeout"

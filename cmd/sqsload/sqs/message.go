@@ -51,7 +51,7 @@ func (c *Conn) Send(q Queue, m Outgoing) error {
 	in := scanner{data: response}
 	c.digests.sent(&in, m)
 	if in.failed {
-		return fmt.Errorf("%w to SendMessage", ErrResponse)
+		return fmt.Errorf("%w to SendMessage", errResponse)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func (c *Conn) Receive(q Queue, limit int, wait time.Duration, into []Incoming) 
 		in.array(func() { into = append(into, message(&in, &c.digests)) })
 	})
 	if in.failed {
-		return into, fmt.Errorf("%w to ReceiveMessage", ErrResponse)
+		return into, fmt.Errorf("%w to ReceiveMessage", errResponse)
 	}
 	return into, nil
 }
@@ -172,7 +172,7 @@ func (c *Conn) Delete(q Queue, receipt []byte) error {
 	c.payload = append(append(b, receipt...), `"}`...)
 	response, err := c.call("DeleteMessage", 0)
 	if in := (scanner{data: response}); in.next() != 0 && in.next() != '{' {
-		return fmt.Errorf("%w to DeleteMessage", ErrResponse)
+		return fmt.Errorf("%w to DeleteMessage", errResponse)
 	}
 	return err
 }
@@ -205,11 +205,11 @@ func batch(response []byte, n int, successful func(*scanner)) (rejected []Reject
 		}
 	})
 	if in.failed || done+len(rejected) != n {
-		return nil, fmt.Errorf("%w: a batch of %d has %d successful and %d failed entries", ErrResponse, n, done, len(rejected))
+		return nil, fmt.Errorf("%w: a batch of %d has %d successful and %d failed entries", errResponse, n, done, len(rejected))
 	}
 	for _, r := range rejected {
 		if r.Index < 0 || r.Index >= n {
-			return nil, fmt.Errorf("%w: a failed entry that was not sent", ErrResponse)
+			return nil, fmt.Errorf("%w: a failed entry that was not sent", errResponse)
 		}
 	}
 	return rejected, nil

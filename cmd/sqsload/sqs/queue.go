@@ -63,7 +63,7 @@ func (c *Conn) Call(action string, parameters map[string]any, out any) error {
 		return err
 	}
 	if err := json.Unmarshal(response, out); err != nil {
-		return fmt.Errorf("%w to %s: %w", ErrResponse, action, err)
+		return fmt.Errorf("%w to %s: %w", errResponse, action, err)
 	}
 	return nil
 }

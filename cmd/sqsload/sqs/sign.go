@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// ErrNoCredentials means that the environment has no keys to sign with.
-var ErrNoCredentials = errors.New("signing needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+// errNoCredentials means that the environment has no keys to sign with.
+var errNoCredentials = errors.New("signing needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 
 const (
 	timeFormat = "20060102T150405Z"
@@ -28,7 +28,7 @@ func NewSigner(getenv func(string) string) (Signer, error) { return newSigner(ge
 func newSigner(getenv func(string) string, now func() time.Time) (Signer, error) {
 	s := &signer{access: getenv("AWS_ACCESS_KEY_ID"), secret: getenv("AWS_SECRET_ACCESS_KEY"), token: getenv("AWS_SESSION_TOKEN"), region: getenv("AWS_REGION")}
 	if s.access == "" || s.secret == "" {
-		return nil, ErrNoCredentials
+		return nil, errNoCredentials
 	}
 	if s.region == "" {
 		s.region = "us-east-1"

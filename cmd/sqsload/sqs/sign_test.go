@@ -38,7 +38,7 @@ func TestSigner(t *testing.T) {
 			at = at.Add(time.Second)
 		}
 	}
-	if _, err := NewSigner(func(string) string { return "" }); !errors.Is(err, ErrNoCredentials) {
+	if _, err := NewSigner(func(string) string { return "" }); !errors.Is(err, errNoCredentials) {
 		t.Errorf("without keys: %v", err)
 	}
 }

@@ -44,7 +44,7 @@ func (c *Conn) CreateTopicWith(name string, attributes map[string]string) (Topic
 		ARN string `xml:"CreateTopicResult>TopicArn"`
 	}
 	if xml.Unmarshal(response, &out) != nil || out.ARN == "" {
-		return Topic{}, fmt.Errorf("%w to CreateTopic", ErrResponse)
+		return Topic{}, fmt.Errorf("%w to CreateTopic", errResponse)
 	}
 	return Topic{ARN: out.ARN, prefix: snsForm("Publish", url.Values{"TopicArn": {out.ARN}}) + "&Message="}, nil
 }
@@ -77,7 +77,7 @@ func (c *Conn) Publish(t Topic, message []byte) error {
 	c.payload = append(append(c.payload[:0], t.prefix...), message...)
 	response, err := c.exchange("Publish", 0, c.formHead)
 	if err == nil && !bytes.Contains(response, []byte("<MessageId>")) {
-		return fmt.Errorf("%w to Publish", ErrResponse)
+		return fmt.Errorf("%w to Publish", errResponse)
 	}
 	return err
 }
@@ -90,7 +90,7 @@ func (c *Conn) Visible(q Queue) (int, error) {
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil {
-		return 0, fmt.Errorf("%w to GetQueueAttributes: %w", ErrResponse, err)
+		return 0, fmt.Errorf("%w to GetQueueAttributes: %w", errResponse, err)
 	}
 	return n, nil
 }

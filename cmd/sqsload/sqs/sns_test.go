@@ -12,7 +12,7 @@ func TestPublish(t *testing.T) {
 	if err != nil || topic.ARN != "arn:t" {
 		t.Fatalf("CreateTopic = %+v, %v", topic, err)
 	}
-	if err := c.Publish(topic, []byte("hello")); !errors.Is(err, ErrResponse) {
+	if err := c.Publish(topic, []byte("hello")); !errors.Is(err, errResponse) {
 		t.Errorf("a response without a MessageId: %v", err)
 	}
 	x.response = `<PublishResponse><PublishResult><MessageId>1</MessageId></PublishResult></PublishResponse>`

@@ -13,8 +13,8 @@ import (
 	"sqsgate/gateway/sns/filter"
 )
 
-// ErrRejected means that SQS would reject the message. Every retry would fail in the same way.
-var ErrRejected = errors.New("the queue rejects the message")
+// errRejected means that SQS would reject the message. Every retry would fail in the same way.
+var errRejected = errors.New("the queue rejects the message")
 
 // maxIDBytes limits the group ID, the deduplication ID and the trace header, so that together
 // they always fit into a record's metadata. Only Topic API writers can use longer IDs.
@@ -62,11 +62,11 @@ func (s *Subscription) Matches(p *Publication) bool {
 }
 
 // Record returns the record that delivers p to q. The record may share memory with p. The error wraps
-// [ErrRejected]. As at AWS, the queue's MaximumMessageSize does not apply: the topic's limit is the effective one.
+// errRejected. As at AWS, the queue's MaximumMessageSize does not apply: the topic's limit is the effective one.
 func (s *Subscription) Record(p Publication, q Queue) (codec.Record, error) {
 	c := p.content(s.Encodings)
 	if n := len(c.Attributes); s.Raw && n > codec.MaxSentAttributes {
-		return codec.Record{}, fmt.Errorf("%w: raw message delivery allows %d message attributes, and the message has %d", ErrRejected, codec.MaxSentAttributes, n)
+		return codec.Record{}, fmt.Errorf("%w: raw message delivery allows %d message attributes, and the message has %d", errRejected, codec.MaxSentAttributes, n)
 	}
 	return s.convert(&p, c, q), nil
 }

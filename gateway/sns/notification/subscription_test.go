@@ -155,7 +155,7 @@ func TestLimitsOfTheQueue(t *testing.T) {
 	} {
 		s, p, q := Subscription{Raw: c.raw}, withAttributes(c.attributes), Queue{}
 		_, err := s.Record(p, q)
-		if (err == nil) != (c.want == "") || err != nil && (!errors.Is(err, ErrRejected) || !strings.Contains(err.Error(), c.want)) {
+		if (err == nil) != (c.want == "") || err != nil && (!errors.Is(err, errRejected) || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%+v: error %v", c, err)
 		}
 		if m, _ := s.Encodings.Decode(s.DeadLetter(p, q)); len(m.Body) == 0 || c.raw && len(m.Attributes) != c.attributes {
