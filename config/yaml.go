@@ -5,7 +5,6 @@ import (
 	"io"
 	"reflect"
 	"strings"
-	"unicode"
 
 	"go.yaml.in/yaml/v3"
 
@@ -100,11 +99,9 @@ func toBlockStyle(n *yaml.Node) {
 	}
 }
 
-// quoteIfMisread quotes a text that would not be read back as the encoder writes it: a block that starts with a tab
-// or an empty line, the merge key, and what checkScalars rejects.
+// quoteIfMisread quotes a text that would not be read back as the encoder writes it.
 func quoteIfMisread(n *yaml.Node) {
-	_, misplaced := human.MisplacedSpace(n.Value)
-	if misplaced || strings.IndexFunc(n.Value, unicode.IsSpace) == 0 || n.Value == "<<" {
+	if human.NeedsQuotes(n.Value) {
 		n.Tag = "!!str"
 		n.Style = yaml.DoubleQuotedStyle
 	}

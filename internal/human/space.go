@@ -1,6 +1,10 @@
 package human
 
-import "regexp"
+import (
+	"regexp"
+	"strings"
+	"unicode"
+)
 
 var misplacedSpace = regexp.MustCompile(`(?:^|[\w-]:)([^\P{Zs} ]|[\x{200B}\x{FEFF}])`)
 
@@ -12,4 +16,11 @@ func MisplacedSpace(text string) (space rune, found bool) {
 		return 0, false
 	}
 	return []rune(match[1])[0], true
+}
+
+// NeedsQuotes reports whether a text needs double quotes in YAML, although the encoder would write it without. That is
+// so for a block that starts with a tab or an empty line, for the merge key, and for a text with a [MisplacedSpace].
+func NeedsQuotes(text string) bool {
+	startsWithSpace := strings.IndexFunc(text, unicode.IsSpace) == 0
+	return startsWithSpace || text == "<<" || misplacedSpace.MatchString(text)
 }

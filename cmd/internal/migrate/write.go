@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"unicode"
 
 	"go.yaml.in/yaml/v3"
 
@@ -72,13 +71,10 @@ func sourceTexts(values map[string]string) map[sourceText]sourceText {
 	return converted
 }
 
-// MarshalYAML puts double quotes around text that would not be read back as the encoder writes it: a
-// block that starts with a tab or an empty line, the merge key, and a special space that the server rejects.
+// MarshalYAML puts double quotes around text that would not be read back as the encoder writes it.
 func (s sourceText) MarshalYAML() (any, error) {
 	text := string(s)
-	startsWithSpace := strings.IndexFunc(text, unicode.IsSpace) == 0
-	_, misplaced := human.MisplacedSpace(text)
-	if startsWithSpace || misplaced || text == "<<" {
+	if human.NeedsQuotes(text) {
 		return &yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: text}, nil
 	}
 	return text, nil
