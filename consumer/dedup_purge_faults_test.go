@@ -41,9 +41,7 @@ func (f *succession) finishRoot(t *testing.T) (next *fifoGateway, own int64) {
 	g.drain("before")
 	testcheck.Must(t, f.control.Split(topic, 0))
 	testcheck.Elapse(20 * time.Second)
-	layout, err := g.pool.MapWith(t.Context(), topic, 2)
-	testcheck.Must(t, err)
-	own, _ = layout.ForGroup("g")
+	own, _ = g.s.currentMap().ForGroup("g")
 	return f.takeOver(), own
 }
 

@@ -111,12 +111,22 @@ func (g *fifoGateway) sendAfter(id, body string, meanwhile func()) consumer.Writ
 	return g.sendInGroup("g", id, body, meanwhile)
 }
 
+// currentMap describes the topic through a pool of its own, which has no cached map.
+func (s *stack) currentMap() *partition.Map {
+	s.t.Helper()
+	pool, err := partition.New(partition.Options{Topics: s.conn.Topics()})
+	testcheck.Must(s.t, err)
+	layout, err := pool.Map(s.t.Context(), topic)
+	testcheck.Must(s.t, err)
+	testcheck.Must(s.t, pool.Close(s.t.Context()))
+	return layout
+}
+
 // sendTo sends a message with a group that belongs to a partition.
 func (g *fifoGateway) sendTo(target int64, id, body string) consumer.Written {
 	t := g.s.t
 	t.Helper()
-	layout, err := g.pool.MapWith(t.Context(), topic, target)
-	testcheck.Must(t, err)
+	layout := g.s.currentMap()
 	for i := range 1000 {
 		group := fmt.Sprint("g", i)
 		if routed, _ := layout.ForGroup(group); routed == target {

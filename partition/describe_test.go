@@ -52,30 +52,6 @@ func TestMapIsDescribedOnceAndRenewed(t *testing.T) {
 	})
 }
 
-// A gateway that only receives learns of a new partition from its messages.
-func TestMapWithDescribesAnUnknownPartition(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newScripted(Info{ID: 0, Active: true})
-		p := newPool(t, s, Options{})
-		defer closePool(t, p)
-		if _, err := p.MapWith(t.Context(), standard.Path, 0); err != nil {
-			t.Fatal(err)
-		}
-		s.mu.Lock()
-		s.addPart(Info{ID: 1, Active: true})
-		s.mu.Unlock()
-		m, err := p.MapWith(t.Context(), standard.Path, 1)
-		if err != nil || len(m.Active()) != 2 || s.describes != 2 {
-			t.Fatalf("got %v after %d describe calls, want both partitions after 2", err, s.describes)
-		}
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		defer cancel()
-		if _, err := p.MapWith(ctx, standard.Path, 2); !errors.Is(err, ErrUnavailable) || s.describes > 40 {
-			t.Errorf("got %v after %d describe calls, want ErrUnavailable after few", err, s.describes)
-		}
-	})
-}
-
 // A writer can hold the map of a topic entry that the pool has replaced since.
 func TestRefreshWithTheMapOfAnEarlierEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

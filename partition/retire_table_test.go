@@ -80,7 +80,8 @@ func TestSplitDropsAnIdleWriter(t *testing.T) {
 		parent := openWriter(t, p, standard, 0)
 		s.split(0, []byte{0x80}, 1, 2)
 
-		_, err := p.MapWith(t.Context(), standard.Path, 1)
+		described := p.topic(standard.Path)
+		_, err := described.refresh(t.Context(), described.known())
 		testcheck.Must(t, err)
 		wantRetired(t, parent)
 	})

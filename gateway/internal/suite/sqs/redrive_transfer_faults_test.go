@@ -134,7 +134,8 @@ func TestDeduplicationDropsNoReplay(t *testing.T) {
 // wantGroupsInTheirPartition checks the messages that a transfer has written to a partition.
 func wantGroupsInTheirPartition(s *teststack.Stack, path string, id int64) {
 	s.T.Helper()
-	layout, err := s.Pool.MapWith(s.T.Context(), path, id)
+	s.Pool.Forget(path) // The cached map may be from before a split.
+	layout, err := s.Pool.Map(s.T.Context(), path)
 	testcheck.Must(s.T, err)
 	for _, m := range s.ReadRecords(path, id) {
 		if want, _ := layout.ForGroup(groupOfBody(string(m.Data))); want != id {
