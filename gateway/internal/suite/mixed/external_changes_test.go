@@ -144,6 +144,9 @@ func TestSharedConsumerIsRejected(t *testing.T) {
 				!strings.Contains(string(got.Body), teststack.DefaultConsumer) || !strings.Contains(string(got.Body), "--consumer") {
 				t.Errorf("%s: %s %s", action, code, got.Body)
 			}
+			if got.Status != http.StatusBadRequest || !strings.Contains(string(got.Body), "com.amazonaws.sqs#UnsupportedOperation") {
+				t.Errorf("%s: status %d, %s", action, got.Status, got.Body)
+			}
 		}
 		testcheck.Elapse(2 * time.Minute) // scans for new topics
 		if got := s.QueueNames(); len(got) != 0 {

@@ -141,3 +141,20 @@ func TestDroppedTopicOfAnAppliedQueueIsMissing(t *testing.T) {
 		s.WantError("SendMessage", teststack.SendParams("shop-dead"), 400, missing)
 	})
 }
+
+func TestDeclarationsCanGetStuckAfterAReset(t *testing.T) {
+	t.Parallel()
+	file := queuesFile("first", "refused", "last")
+	teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
+		s.Declare(file)
+		testcheck.Must(t, s.Server.Clear(t.Context()))
+
+		refuseQueue(s, "refused")
+		failToDeclare(s, file)
+		getURL(s, "last").want(503, notApplied)
+
+		testcheck.Elapse(stuckLimit)
+		failToDeclare(s, file)
+		getURL(s, "last").want(400, missing)
+	})
+}
