@@ -8,6 +8,9 @@ type layer struct {
 	is     string   // reported when the rule is broken
 }
 
+// These packages may import everything below their folder, so each package there needs a layer of its own.
+var assemblies = []string{"gateway", "cluster"}
+
 // Imports point down the diagram of docs/architecture.md, or sideways to a leaf, never up.
 var layers = []layer{
 	{"cmd/internal/migrate", []string{"gateway/api", "gateway/sns", "gateway/sns/declared", "internal/human", "internal/textfile", "internal/yamlalias"}, "translates the configuration of other servers"},
@@ -32,6 +35,7 @@ var layers = []layer{
 	{"gateway/broker/forward", []string{"codec"}, "the messages between gateways"},
 	{"gateway/broker/homes", []string{"cluster/members", "cluster/peers", "consumer", "internal/..."}, "the routing of an operation to the queue owner; it knows no operation"},
 	{"gateway/broker/movetask", []string{"gateway/catalog", "gateway/operator", "consumer", "internal/..."}, "runs move tasks and replays; it is given the broker as an interface"},
+	{"gateway/browser", nil, "a leaf"},
 	{"gateway/catalog", []string{"gateway/api", "gateway/catalog/internal/...", "consumer", "internal/..."}, "the definitions of queues; it knows no request"},
 	{"gateway/catalog/internal/admission", []string{"gateway/catalog/internal/appender", "gateway/catalog/internal/replica", "gateway/catalog/internal/scheme", "consumer/journal", "internal/format", "internal/repeats", "internal/retry", "internal/ydb"}, "the check of a gateway's settings against the catalog's log; it changes no queue"},
 	{"gateway/catalog/internal/appender", []string{"codec", "internal/repeats", "internal/retry", "internal/ydb"}, "the write session of the catalog's log; it knows no record"},

@@ -41,6 +41,8 @@ func TestLayersBite(t *testing.T) {
 		{path: "gateway/catalog/x.go", pkg: "gateway/catalog", imports: []string{module + "/gateway/broker"}},
 		{path: "gateway/x.go", pkg: "gateway", imports: []string{module + "/internal/testing/testcheck"}},
 		{path: "util/x.go", pkg: "util"},
+		{path: "gateway/homes/x.go", pkg: "gateway/homes"},
+		{path: "cluster/util/x.go", pkg: "cluster/util"},
 	} {
 		if got := breaches([]source{bad}); len(got) != 1 {
 			t.Errorf("%s with %v: breaches %v, want one", bad.path, bad.imports, got)
@@ -90,6 +92,9 @@ func layerOf(pkg string) (best layer, ok bool) {
 		if within(pkg, l.folder) && (!ok || len(l.folder) > len(best.folder)) {
 			best, ok = l, true
 		}
+	}
+	if pkg != best.folder && slices.Contains(assemblies, best.folder) {
+		return layer{}, false
 	}
 	return best, ok
 }
