@@ -111,7 +111,7 @@ func TestAnyChangeAheadOfTheTopicIsCorruption(t *testing.T) {
 				s.standard()
 				testcheck.Elapse(time.Minute)
 				if err := s.c.Ready(); !errors.Is(err, journal.ErrCorrupt) {
-					t.Errorf("Ready returned %v, want ErrDamaged", err)
+					t.Errorf("Ready returned %v, want ErrCorrupt", err)
 				}
 			})
 		})

@@ -70,7 +70,7 @@ func (m *queueSink) write(ctx context.Context, batch []move, records map[int64]y
 
 			// Report only the rejections up to this move. The next write finds the later rejections again.
 			rejected = slices.DeleteFunc(rejected, func(v move) bool { return v.sequence > batch[at].sequence })
-			rejected = append(rejected, plan.refused(batch[at:], no.Err)...)
+			rejected = append(rejected, plan.reject(batch[at:], no.Err)...)
 			continue
 		}
 		if err != nil {

@@ -19,7 +19,7 @@ const (
 // overloaded Publisher sends only its oldest messages, whose deadlines all pass before the response.
 //
 // It comes from timeouts, and not from a prediction, so a backlog that clears in time loses nothing.
-// The zero value refuses no message.
+// The zero value rejects no message.
 type margin struct {
 	needed time.Duration
 	ends   time.Time
@@ -53,9 +53,9 @@ func (m *margin) current() time.Duration {
 	return m.needed
 }
 
-// refuses reports whether a waiting message should fail instead of being sent. A message may always wait for
+// rejects reports whether a waiting message should fail instead of being sent. A message may always wait for
 // half of its time, so some are sent however large the margin is.
-func (m *margin) refuses(waiting *item) bool {
+func (m *margin) rejects(waiting *item) bool {
 	deadline, hasDeadline := waiting.call.ctx.Deadline()
 	if !hasDeadline || waiting.call.bulk {
 		return false

@@ -22,8 +22,8 @@ var (
 	// ErrNobodyListens is an ErrNotSent for a refused TCP connection, which shows that the
 	// peer's process is not running.
 	ErrNobodyListens = fmt.Errorf("%w: connection refused", ErrNotSent)
-	// ErrUnanswered means that the peer may or may not have executed the request.
-	ErrUnanswered = errors.New("the other gateway did not respond")
+	// ErrNoResponse means that the peer may or may not have executed the request.
+	ErrNoResponse = errors.New("the other gateway did not respond")
 )
 
 const dialTimeout = time.Second

@@ -186,7 +186,7 @@ func (z *proof) UnmarshalMsg(bts []byte) (o []byte, err error) {
 		case "t":
 			z.Rejection, bts, err = msgp.ReadStringBytes(bts)
 			if err != nil {
-				err = msgp.WrapError(err, "Refusal")
+				err = msgp.WrapError(err, "Rejection")
 				return
 			}
 		default:

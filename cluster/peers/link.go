@@ -258,11 +258,11 @@ func (s *stream) do(ctx context.Context, request []byte, late func([]byte)) ([]b
 	case e, ok := <-response:
 		switch {
 		case !ok:
-			return nil, fmt.Errorf("%w: %w", ErrUnanswered, s.err)
+			return nil, fmt.Errorf("%w: %w", ErrNoResponse, s.err)
 		case e.kind == entryRejection:
 			return nil, fmt.Errorf("%w: %s", ErrNotSent, e.data)
 		case e.kind != entryResponse:
-			return nil, fmt.Errorf("%w: %s", ErrUnanswered, e.data)
+			return nil, fmt.Errorf("%w: %s", ErrNoResponse, e.data)
 		}
 		return e.data, nil
 	case <-ctx.Done():
@@ -270,7 +270,7 @@ func (s *stream) do(ctx context.Context, request []byte, late func([]byte)) ([]b
 			return e.data, nil
 		}
 		s.out.put(entry{kind: entryCancel, id: id}, maxUnsent)
-		return nil, fmt.Errorf("%w: %w", ErrUnanswered, context.Cause(ctx))
+		return nil, fmt.Errorf("%w: %w", ErrNoResponse, context.Cause(ctx))
 	}
 }
 

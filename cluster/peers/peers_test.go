@@ -331,7 +331,7 @@ func TestNoResponse(t *testing.T) {
 		<-entered
 		cancel()
 	}()
-	if _, err := c.Do(ctx, lis.Addr().String(), nil, nil); !errors.Is(err, peers.ErrUnanswered) || !errors.Is(err, context.Canceled) {
+	if _, err := c.Do(ctx, lis.Addr().String(), nil, nil); !errors.Is(err, peers.ErrNoResponse) || !errors.Is(err, context.Canceled) {
 		t.Errorf("given up: %v", err)
 	}
 	go func() {
@@ -340,7 +340,7 @@ func TestNoResponse(t *testing.T) {
 		cancel()
 		s.Stop(over)
 	}()
-	if _, err := c.Do(t.Context(), lis.Addr().String(), nil, nil); !errors.Is(err, peers.ErrUnanswered) {
+	if _, err := c.Do(t.Context(), lis.Addr().String(), nil, nil); !errors.Is(err, peers.ErrNoResponse) {
 		t.Errorf("the other one went: %v", err)
 	}
 	close(leave)

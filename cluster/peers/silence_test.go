@@ -125,7 +125,7 @@ func TestSilentConnection(t *testing.T) {
 		swallows.Store(true)
 		silent := time.Now()
 		err = <-failed
-		if took := time.Since(silent); !errors.Is(err, peers.ErrUnanswered) || took > clientLimit {
+		if took := time.Since(silent); !errors.Is(err, peers.ErrNoResponse) || took > clientLimit {
 			t.Errorf("%v after %v", err, took)
 		}
 		if c.LastError(address) == nil {

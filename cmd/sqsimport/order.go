@@ -60,9 +60,9 @@ type orderCheck struct {
 	name   string
 	// earlier is the record at the start of this run. Its copies are the surplus that the target had then.
 	earlier moveRecord
-	// sends counts the sends that the target may have stored. unanswered means that it may still store one.
-	sends      atomic.Int64
-	unanswered atomic.Bool
+	// sends counts the sends that the target may have stored. inDoubt means that it may still store one.
+	sends   atomic.Int64
+	inDoubt atomic.Bool
 }
 
 // beginOrderCheck returns errWouldReorder if the queue has had more messages than earlier runs can have sent.
@@ -108,7 +108,7 @@ func (c *orderCheck) noteSend(err error) {
 
 	c.sends.Add(1)
 	if c.target.isInconclusive(err) && !isTransient(err) {
-		c.unanswered.Store(true)
+		c.inDoubt.Store(true)
 	}
 }
 
@@ -131,7 +131,7 @@ func (c *orderCheck) end(ctx context.Context, moved int64, complete bool) error 
 			errReordered, surplus-record.copies, min(surplus-record.copies, c.earlier.copies))
 	case surplus > record.copies:
 		err = errReordered
-	case exact && !c.unanswered.Load():
+	case exact && !c.inDoubt.Load():
 		record.copies = surplus
 	}
 

@@ -97,10 +97,10 @@ func TestDecodeRejectsCorruptRecords(t *testing.T) {
 		bad := bytes.Clone(good)
 		bad[i] ^= 0x10
 		if _, err := decode(bad); !errors.Is(err, ErrCorrupt) {
-			t.Errorf("byte %d flipped: error %v, want ErrDamaged", i, err)
+			t.Errorf("byte %d flipped: error %v, want ErrCorrupt", i, err)
 		}
 		if _, err := decode(good[:i]); !errors.Is(err, ErrCorrupt) {
-			t.Errorf("cut to %d bytes: error %v, want ErrDamaged", i, err)
+			t.Errorf("cut to %d bytes: error %v, want ErrCorrupt", i, err)
 		}
 	}
 }
@@ -113,7 +113,7 @@ func FuzzDecode(f *testing.F) {
 		r, err := decode(b)
 		if err != nil {
 			if !errors.Is(err, ErrCorrupt) {
-				t.Fatalf("error %v does not wrap ErrDamaged", err)
+				t.Fatalf("error %v does not wrap ErrCorrupt", err)
 			}
 			return
 		}
@@ -230,7 +230,7 @@ func TestFold(t *testing.T) {
 			}
 			if tt.corrupt {
 				if !errors.Is(err, ErrCorrupt) {
-					t.Fatalf("error %v, want ErrDamaged", err)
+					t.Fatalf("error %v, want ErrCorrupt", err)
 				}
 				return
 			}

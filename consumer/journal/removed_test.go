@@ -67,7 +67,7 @@ func removeDuringScan(t *testing.T, fault topicd.Fault) {
 			_, err = open(key, scan) // with a new read session
 		}
 		if !errors.Is(err, journal.ErrCorrupt) {
-			t.Errorf("error %v, want ErrDamaged", err)
+			t.Errorf("error %v, want ErrCorrupt", err)
 		}
 	})
 }

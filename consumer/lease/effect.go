@@ -53,7 +53,7 @@ type Effect struct {
 	// Behind of a Move means that the move began before a restart, and that an earlier message of its FIFO group may have been
 	// rejected since. Unless the target already has the message, the caller must report it as Unmovable.
 	Behind   bool
-	Moves    int // of an Response: how many moves began, or how many Picks were changed
+	Moves    int // of a Response: how many moves began, or how many Picks were changed
 	Group    Hash
 	Receives uint32 // of a Move: the receive count
 	// FirstReceived of a Move is the time of the first receive, in ms since the epoch; 0 = never.

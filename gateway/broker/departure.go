@@ -9,10 +9,10 @@ import (
 // poll is not canceled, because its response may carry messages that must be made visible again. Call stop when the
 // poll ends.
 func (b *Broker) reportDeparture(q *Queue, gone <-chan struct{}) (stop func()) {
-	answered := make(chan struct{})
+	responded := make(chan struct{})
 	timer := time.AfterFunc(stallTime, func() { // Most polls end sooner, and need no goroutine.
 		select {
-		case <-answered:
+		case <-responded:
 		case <-gone:
 			ctx, cancel := context.WithTimeout(b.waits, b.opts.RequestTimeout)
 			defer cancel()
@@ -22,6 +22,6 @@ func (b *Broker) reportDeparture(q *Queue, gone <-chan struct{}) (stop func()) {
 
 	return func() {
 		timer.Stop()
-		close(answered)
+		close(responded)
 	}
 }

@@ -7,9 +7,9 @@ import "time"
 
 const (
 	// The load is uneven if the busiest partition has over unevenRatio times the bytes of the idlest one, and over
-	// crowdedRatio times the bytes expected from the size of its key range.
-	unevenRatio  = 4
-	crowdedRatio = 1.5
+	// overloadRatio times the bytes expected from the size of its key range.
+	unevenRatio   = 4
+	overloadRatio = 1.5
 	// splitPatience is how long a split may take to happen once a partition is overloaded. A YDB partition
 	// requests a split at most once a minute.
 	splitPatience = time.Minute
@@ -23,8 +23,8 @@ const (
 
 // uneven reports whether the load is concentrated on a few keys, while another partition has room.
 func (s *scaling) uneven() bool {
-	crowded := float64(s.BusiestBytes) > crowdedRatio*s.BusiestShare*float64(s.Bytes)
-	return !s.JustSplit && crowded && s.BusiestBytes > unevenRatio*s.IdlestBytes
+	overloaded := float64(s.BusiestBytes) > overloadRatio*s.BusiestShare*float64(s.Bytes)
+	return !s.JustSplit && overloaded && s.BusiestBytes > unevenRatio*s.IdlestBytes
 }
 
 // OneProducer reports whether the busiest partition has exceeded the split threshold, and yet has not split. YDB

@@ -63,24 +63,24 @@ func (o *Overview) statisticsOf(ctx context.Context, q *catalog.Queue, c *broker
 	if c.Entry != nil {
 		key.incarnation = c.Entry.Incarnation
 	}
-	return o.figures.get(ctx, key, func() consumerStatistics { return o.describeConsumer(ctx, q, c) })
+	return o.statistics.get(ctx, key, func() consumerStatistics { return o.describeConsumer(ctx, q, c) })
 }
 
-func (o *Overview) describeConsumer(ctx context.Context, q *catalog.Queue, c *broker.TopicConsumer) (figures consumerStatistics) {
+func (o *Overview) describeConsumer(ctx context.Context, q *catalog.Queue, c *broker.TopicConsumer) (statistics consumerStatistics) {
 	var checking sync.WaitGroup
 	if c.Entry != nil {
-		checking.Go(func() { figures.onlyFound = o.broker.Catalog.OnlyFound(ctx, c.Entry) })
+		checking.Go(func() { statistics.onlyFound = o.broker.Catalog.OnlyFound(ctx, c.Entry) })
 	}
 
 	if lag, err := o.broker.Catalog.Lag(ctx, q, c.Name); err == nil {
-		figures.uncommitted = &lag.Uncommitted
-		figures.removed = lag.Removed
-		figures.maybeRemoved = lag.MaybeRemoved
-		figures.hasSession = lag.HasSession
+		statistics.uncommitted = &lag.Uncommitted
+		statistics.removed = lag.Removed
+		statistics.maybeRemoved = lag.MaybeRemoved
+		statistics.hasSession = lag.HasSession
 	}
 
 	checking.Wait()
-	return figures
+	return statistics
 }
 
 func shownConsumer(c *topicConsumer) admin.TopicConsumer {

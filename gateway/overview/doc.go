@@ -5,7 +5,7 @@
 // Create an Overview with New. A Mover does the work of the tasks that package movetask runs: it moves messages
 // (mover.go), and returns a replay as a series of batches, called rounds (replay_rounds.go).
 //
-// Between calls, an Overview keeps only cached statistics of YDB consumers (figure_cache.go). The client carries
+// Between calls, an Overview keeps only cached statistics of YDB consumers (statistics_cache.go). The client carries
 // the state of a search in tokens: the page token (peek.go), the selected messages' positions (positions.go), the
 // skipped FIFO groups (redrive_order.go) and a replay's plan (replay_preview.go).
 //

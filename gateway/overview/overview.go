@@ -52,9 +52,9 @@ type Options struct {
 // Overview implements admin.Queues for one gateway. Inspecting a queue never creates it or keeps it in memory. An
 // Overview is safe for concurrent use.
 type Overview struct {
-	broker  *broker.Broker
-	opts    Options
-	figures figureCache
+	broker     *broker.Broker
+	opts       Options
+	statistics statisticsCache
 }
 
 // New returns an Overview.

@@ -81,15 +81,15 @@ func (r *run) releaseForeign() (err error) {
 func release(conn *sqs.Conn, queue sqs.Queue, messages []sqs.Incoming) error {
 	const failure = "messages of %s stay hidden until their visibility timeout ends: %w"
 
-	var refusal error
+	var rejection error
 	for batch := range slices.Chunk(messages, batchSize) {
 		rejected, err := conn.ChangeVisibilityBatch(queue, batch, 0)
 		if err != nil {
 			return fmt.Errorf(failure, queue.URL, err)
 		}
 		if len(rejected) > 0 {
-			refusal = fmt.Errorf(failure, queue.URL, errors.New(rejected[0].Code))
+			rejection = fmt.Errorf(failure, queue.URL, errors.New(rejected[0].Code))
 		}
 	}
-	return refusal
+	return rejection
 }

@@ -206,7 +206,7 @@ func TestRequestsFindTheOwner(t *testing.T) {
 		"hangs, and is expelled": {
 			g: knowing("b", "here", "b"), w: &wires{by: map[string]func(context.Context, string) (string, error){"b": func(ctx context.Context, _ string) (string, error) {
 				<-ctx.Done()
-				return "", fmt.Errorf("%w: %w", peers.ErrUnanswered, context.Cause(ctx))
+				return "", fmt.Errorf("%w: %w", peers.ErrNoResponse, context.Cause(ctx))
 			}}},
 			later: func(g *gateways) { g.change(func() { g.home, g.names = "here", []string{"here"} }) }, here: func() error { return nil }, want: "here", least: time.Second,
 		},
@@ -241,7 +241,7 @@ func TestLeavingAndRejecting(t *testing.T) {
 			case <-time.After(3 * time.Second):
 				return "b, leaving", nil
 			case <-ctx.Done():
-				return "", fmt.Errorf("%w: %w", peers.ErrUnanswered, ctx.Err())
+				return "", fmt.Errorf("%w: %w", peers.ErrNoResponse, ctx.Err())
 			}
 		}}}
 		time.AfterFunc(time.Second, func() {

@@ -60,7 +60,7 @@ func (h *Homes) Do(ctx context.Context, r *Request) error {
 		switch {
 		case err == nil:
 			return nil
-		case errors.Is(err, errNoHome), errors.Is(err, ErrElsewhere), errors.Is(err, ErrAgain), errors.Is(err, peers.ErrUnanswered):
+		case errors.Is(err, errNoHome), errors.Is(err, ErrElsewhere), errors.Is(err, ErrAgain), errors.Is(err, peers.ErrNoResponse):
 			failed = 0
 		case unreached(err):
 			failed++

@@ -25,7 +25,7 @@ func (s *subject) await(what string, done func() bool) {
 
 // described unpacks a description. It returns false after a status that YDB returns for a failed lookup or a
 // restarting tablet, which a gateway retries.
-func (s *subject) described(res answer, err error, into proto.Message) bool {
+func (s *subject) described(res response, err error, into proto.Message) bool {
 	s.Helper()
 	passing := []Ydb.StatusIds_StatusCode{
 		Ydb.StatusIds_GENERIC_ERROR, Ydb.StatusIds_INTERNAL_ERROR, Ydb.StatusIds_UNAVAILABLE, Ydb.StatusIds_OVERLOADED,

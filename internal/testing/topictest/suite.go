@@ -154,12 +154,12 @@ func (s *subject) wantOneOf(what string, got Ydb.StatusIds_StatusCode, accepted 
 	s.saw("%s returns %v", what, got)
 }
 
-type answer interface {
+type response interface {
 	GetOperation() *Ydb_Operations.Operation
 }
 
 // must fails the test unless the call has the status, and unpacks its result.
-func (s *subject) must(res answer, err error, want Ydb.StatusIds_StatusCode, into proto.Message) {
+func (s *subject) must(res response, err error, want Ydb.StatusIds_StatusCode, into proto.Message) {
 	s.Helper()
 	if err != nil {
 		s.Fatalf("the call failed: %v", err)

@@ -99,7 +99,7 @@ func (m lateMember) Do(ctx context.Context, to string, request []byte, onLate fu
 	if onHold != nil {
 		onHold()
 	}
-	return nil, peers.ErrUnanswered
+	return nil, peers.ErrNoResponse
 }
 
 func newLateLink(t *testing.T) *lateLink {

@@ -29,44 +29,44 @@ type consumerKey struct {
 	incarnation                   uint64 // 0 if the catalog has no entry for the consumer
 }
 
-// figureCache caches the statistics of YDB consumers, which are the same for all queues on a topic. The zero value is
+// statisticsCache caches the statistics of YDB consumers, which are the same for all queues on a topic. The zero value is
 // ready for use.
-type figureCache struct {
+type statisticsCache struct {
 	mu      sync.Mutex
 	entries map[consumerKey]*cachedStatistics
 }
 
 type cachedStatistics struct {
-	began   time.Time
-	done    chan struct{}
-	figures consumerStatistics // valid once done is closed
+	began      time.Time
+	done       chan struct{}
+	statistics consumerStatistics // valid once done is closed
 }
 
 func (e *cachedStatistics) expired() bool { return time.Since(e.began) >= statisticsAge }
 
 // get returns a consumer's cached statistics, or fetches them with the callback. Concurrent callers share one fetch.
 // The callback must return when ctx ends.
-func (c *figureCache) get(ctx context.Context, key consumerKey, describe func() consumerStatistics) consumerStatistics {
+func (c *statisticsCache) get(ctx context.Context, key consumerKey, describe func() consumerStatistics) consumerStatistics {
 	entry, isNew := c.entry(key)
 	if !isNew {
 		select {
 		case <-entry.done:
-			return entry.figures
+			return entry.statistics
 		case <-ctx.Done():
 			return consumerStatistics{}
 		}
 	}
 
 	defer close(entry.done)
-	entry.figures = describe()
+	entry.statistics = describe()
 	if errors.Is(ctx.Err(), context.Canceled) { // The client has disconnected, so the result says nothing about the server.
 		c.forget(key)
 	}
-	return entry.figures
+	return entry.statistics
 }
 
 // entry returns the current entry of a consumer, or a new one that the caller must complete.
-func (c *figureCache) entry(key consumerKey) (entry *cachedStatistics, isNew bool) {
+func (c *statisticsCache) entry(key consumerKey) (entry *cachedStatistics, isNew bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -86,7 +86,7 @@ func (c *figureCache) entry(key consumerKey) (entry *cachedStatistics, isNew boo
 	return entry, true
 }
 
-func (c *figureCache) forget(key consumerKey) {
+func (c *statisticsCache) forget(key consumerKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.entries, key)
