@@ -11,8 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/topicd/store"
-
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Discovery_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
@@ -22,6 +20,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/types/known/durationpb"
+
+	"sqsgate/topicd/store"
 )
 
 func TestScheme(t *testing.T) {
