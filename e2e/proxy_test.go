@@ -99,10 +99,23 @@ func (f *proxiedFleet) abandonPoll(t *testing.T, client *sqs.Client, queue *stri
 func startLongestPoll(ctx context.Context, client *sqs.Client, queue *string) <-chan error {
 	ended := make(chan error, 1)
 	go func() {
-		_, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: queue, WaitTimeSeconds: 20})
+		_, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: queue, WaitTimeSeconds: 20}, dropLateResponses)
 		ended <- err
 	}()
 	return ended
+}
+
+// dropLateResponses makes a client ignore a response that arrives after it has canceled its request. HAProxy responds to
+// the end of the client's TLS stream with status 400, which net/http can still read before it closes the connection.
+func dropLateResponses(o *sqs.Options) {
+	web := o.HTTPClient
+	o.HTTPClient = smithyhttp.ClientDoFunc(func(r *http.Request) (*http.Response, error) {
+		response, err := web.Do(r)
+		if err == nil && r.Context().Err() != nil {
+			return nil, errors.Join(r.Context().Err(), response.Body.Close())
+		}
+		return response, err
+	})
 }
 
 // idle reports whether no gateway has a request in flight.
