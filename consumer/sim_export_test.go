@@ -179,7 +179,8 @@ func (s LoopProbe) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen,
 		return f, rebuilt, fmt.Errorf("%w: %w", ErrNotRebuilt, err)
 	}
 	env := *q.loopEnv
-	pl := (&owner{env: &env, log: q.log, partition: s.Partition()}).newLoop(ctx, nil)
+	spawnNothing := func(func(context.Context)) {} // The probe needs only the machine, and no background work.
+	pl := (&owner{env: &env, log: q.log, partition: s.Partition()}).newLoop(ctx, spawnNothing)
 	pl.machineClock = newMachineClock(q.opts.Clock)
 	pl.last = f.now
 	pl.average = 1024
