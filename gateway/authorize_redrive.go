@@ -27,7 +27,7 @@ func (s *Server) mustConfine(ctx context.Context, c *request.Call, source *broke
 	switch {
 	case t.Destination != "":
 		return false
-	case c.Caller != nil && !c.Caller.Allows("SendMessage", ""):
+	case !c.Caller.Allows("SendMessage", ""):
 		return true
 	case !s.guard.MayDenySends(c.Auth()):
 		return false

@@ -100,7 +100,7 @@ func (v consoleView) SetSubscription(r *http.Request, record audit.Event, arn st
 // newCall begins an operator's call. Its format is JSON for an SQS action, and XML for an SNS action.
 func (v consoleView) newCall(r *http.Request, action string, format wire.Format) *request.Call {
 	return &request.Call{
-		Request:  auth.Request{HTTP: r, Start: v.server.opts.Now(), Action: action, SNS: format == wire.XML},
+		Request:  auth.Request{HTTP: r, Start: v.server.opts.Now(), Action: action, Caller: auth.Operator(), SNS: format == wire.XML},
 		Event:    request.Event{RequestID: newRequestID(), Format: format},
 		Position: v.server.catalog.Position(),
 	}

@@ -16,7 +16,7 @@ import (
 
 // checkRedrive checks that the target of a queue's RedrivePolicy exists, has the queue's type and allows it as a
 // source, and that the caller may write to it. value is the policy as the client sent it, which errors quote; "" means
-// no policy. c is nil for a queue from the configuration.
+// no policy.
 func (s *Server) checkRedrive(ctx context.Context, c *request.Call, source string, fifo bool, value string) error {
 	if value == "" {
 		return nil
@@ -72,7 +72,7 @@ func (s *Server) checkRedrive(ctx context.Context, c *request.Call, source strin
 func (s *Server) loopError(c *request.Call, source, target, value string, cause error) error {
 	stored, _ := s.catalog.Cached(source)
 	switch {
-	case c == nil, s.broker.RedrivesTo(target)(stored):
+	case c.Caller.IsServer(), s.broker.RedrivesTo(target)(stored):
 		return nil
 	case errors.Is(cause, auth.ErrRepublished):
 		return api.InvalidValue(api.AttrRedrivePolicy, value, "An SNS topic delivers the messages of the dead-letter target to the queue, so the queue would get each dead letter again.")

@@ -15,9 +15,28 @@ type demand struct {
 	action, name string
 	source       string // the queue that policies see as aws:SourceArn, if any
 	endpoint     string // the subscribed queue, if a request other than Subscribe needs sns:Subscribe
-	wholeTopic   bool   // the action configures all queues and SNS topics on the YDB topic
+	scope        scope
 	because      string // why a shared YDB topic requires this extra permission; "" for other demands
 }
+
+// scope is what an action affects.
+type scope uint8
+
+const (
+	oneResource scope = iota
+	wholeTopic        // the action configures all queues and SNS topics on the YDB topic
+)
+
+// coverage is how much of a demand the caller's access key allows.
+type coverage uint8
+
+const (
+	coversNothing coverage = iota
+	// coversResource covers the named queue or SNS topic, but not the others that would get the written messages through
+	// a shared YDB topic.
+	coversResource
+	coversAll
+)
 
 func (d *demand) onTopic() bool { return strings.HasPrefix(d.action, sns.ActionPrefix) }
 
@@ -30,51 +49,54 @@ func qualified(action string) string {
 }
 
 // Authorize rejects a caller who may not call an action, such as SendMessage or sns:Publish, on a queue or topic.
-// Work that the server does on a caller's behalf needs the same permissions as a direct call. If c is nil, every
-// action is allowed.
+// Work that the server does on a caller's behalf needs the same permissions as a direct call.
 func (g *Guard) Authorize(c *Request, action, name string) error {
 	return g.check(c, demand{action: action, name: name})
 }
 
 // check returns an error unless the caller has the permission d, according to its access key and any enforced policies.
 func (g *Guard) check(c *Request, d demand) error {
-	keyAllowsResource, keyAllowsAll, err := g.keyRights(c, d.action, d.name)
+	if c.isFromNobody() {
+		return errNobody
+	}
+	key, err := g.keyCoverage(c, d.action, d.name)
 	if err != nil {
 		return err
 	}
-	allowed := keyAllowsAll
-	if g.evaluatesAllows(c) || (keyAllowsAll && g.applies(c)) {
-		decision, reason, err := g.decideCached(c, &d, keyAllowsResource)
-		if err == nil && decision != keyAllowsAll {
-			g.report("request", decision, reason)
+
+	allowed := key == coversAll
+	if g.evaluatesAllows(c) || (allowed && g.applies(c)) {
+		v, err := g.decideCached(c, &d, key)
+		if err == nil && v.allowed != allowed {
+			g.report("request", v)
 		}
 		if g.opts.enforcesPolicies() {
 			if err != nil {
 				return err
 			}
-			allowed = decision
+			allowed = v.allowed
 			if !allowed {
-				c.PolicyDenial = cmp.Or(c.PolicyDenial, reason)
+				c.PolicyDenial = cmp.Or(c.PolicyDenial, v.reason)
 			}
 		}
 	}
 	if allowed {
 		return nil
 	}
-	return g.denial(c, d, keyAllowsResource, keyAllowsAll)
+	return g.denial(c, d, key)
 }
 
 // denial returns the AccessDenied error for the missing permission d. Its wording depends on what the caller's access
-// key allows. keyAllowsResource and keyAllowsAll are the results of keyRights.
-func (g *Guard) denial(c *Request, d demand, keyAllowsResource, keyAllowsAll bool) error {
+// key covers.
+func (g *Guard) denial(c *Request, d demand, key coverage) error {
 	resource := g.arn(d)
 	switch {
-	case keyAllowsAll: // a caller whose key lacks the permission must not learn that the resource exists
+	case key == coversAll: // a caller whose key lacks the permission must not learn that the resource exists
 		resource += " with an explicit deny in a resource-based policy"
 		if !d.onTopic() && g.isShared(&catalog.Queue{Name: g.Canonical(d.name)}) {
 			resource += " on its YDB topic"
 		}
-	case keyAllowsResource:
+	case key == coversResource:
 		resource += " and on the other queues and topics that share its YDB topic" + g.missingRight(d)
 	case !c.SNS && d.because == "":
 		return Denied(resource)
@@ -100,15 +122,16 @@ func (g *Guard) missingRight(d demand) string {
 	return " (the missing right is sqs:SendMessage on " + g.names.ARN(path) + ", which covers all consumers)"
 }
 
-// keyRights checks an action against the caller's access key, ignoring policies. keyAllowsResource reports whether the
-// key allows the action on the named queue or SNS topic. keyAllowsAll reports whether the key also covers the other
-// queues and SNS topics that would get the written messages through a shared YDB topic.
-func (g *Guard) keyRights(c *Request, action, name string) (keyAllowsResource, keyAllowsAll bool, err error) {
+// keyCoverage checks an action on the named queue or SNS topic against the caller's access key. It ignores policies.
+func (g *Guard) keyCoverage(c *Request, action, name string) (coverage, error) {
 	if !g.keyAllows(c, action, name) {
-		return false, false, nil
+		return coversNothing, nil
 	}
-	keyAllowsAll, err = g.keyCoversOthers(c, action, name)
-	return true, keyAllowsAll, err
+	coversOthers, err := g.keyCoversOthers(c, action, name)
+	if err != nil || !coversOthers {
+		return coversResource, err
+	}
+	return coversAll, nil
 }
 
 func (g *Guard) arn(d demand) string {
@@ -121,19 +144,17 @@ func (g *Guard) arn(d demand) string {
 // keyAllows reports whether the caller's access key allows an action on the named queue or SNS
 // topic. It ignores policies.
 func (g *Guard) keyAllows(c *Request, action, name string) bool {
-	switch {
-	case c == nil || c.Caller == nil:
-		return true
-	case strings.HasPrefix(action, sns.ActionPrefix):
-		return c.Caller.AllowsTopic(action, name)
+	caller := c.principal()
+	if caller.NeedsNoKey() || strings.HasPrefix(action, sns.ActionPrefix) {
+		return caller.Allows(action, name)
 	}
 	canonical := g.Canonical(name)
-	if c.Caller.Allows(action, canonical) {
+	if caller.Allows(action, canonical) {
 		return true
 	}
 	// An access key may also list the queue as "orders@<default consumer>". That must be spelled in full: the prefix
 	// "orders@" does not cover the queue orders.
-	return c.Caller.AllowsAction(action) && c.Caller.ListsQueue(canonical+"@"+g.opts.DefaultConsumer)
+	return caller.allowsAction(action) && caller.key.ListsQueue(canonical+"@"+g.opts.DefaultConsumer)
 }
 
 // Canonical removes the suffix "@<default consumer>" from a queue name.
@@ -147,6 +168,10 @@ func (g *Guard) Canonical(name string) string {
 // MayCall is an early check that the caller may call the action on at least one queue or topic. If a resource policy
 // could grant the action, MayCall returns true and leaves the decision to the later check of that resource.
 func (g *Guard) MayCall(c *Request) bool {
+	if c.isFromNobody() {
+		return false
+	}
+
 	switch c.Action {
 	case "ListQueues", "CreateQueue", "sns:ListTopics", "sns:ListSubscriptions", "sns:CreateTopic":
 	default:
@@ -154,7 +179,7 @@ func (g *Guard) MayCall(c *Request) bool {
 			return true
 		}
 	}
-	return c.Caller == nil || c.Caller.AllowsAction(c.Action)
+	return c.Caller.allowsAction(c.Action)
 }
 
 // Denied returns the AccessDenied error that names only the resource.
@@ -167,11 +192,11 @@ func (g *Guard) NotAuthorized(c *Request, action, resource string) error {
 	return api.Errorf(api.AccessDenied, "User: %s is not authorized to perform: %s on resource: %s", g.CallerARN(c), action, resource)
 }
 
-// CallerARN returns the IAM ARN of the caller. c is nil while the gateway applies its own configuration.
+// CallerARN returns the IAM ARN of the caller. A caller without an access key is the account's root.
 func (g *Guard) CallerARN(c *Request) string {
 	resource := "root"
-	if c != nil && c.Caller != nil {
-		resource = "user/" + c.Caller.Principal
+	if !c.principal().NeedsNoKey() {
+		resource = "user/" + c.Sender()
 	}
 	return "arn:aws:iam::" + g.opts.Account + ":" + resource
 }

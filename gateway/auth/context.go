@@ -19,7 +19,8 @@ type decisionKey struct {
 	action           string // the request's action, or another action that the request needs permission for
 	name, user       string
 	source           string // the queue that policies see as aws:SourceArn, if any
-	own, secure      bool
+	covered          coverage
+	secure           bool
 	client           netip.Addr
 	second, position int64 // the request's Unix time, and the offset reached in the catalog's log
 }

@@ -128,8 +128,11 @@ func (c *creations) begin(name string) (all map[string]bool, done func()) {
 // ReserveQueue counts a queue that is being created against the key's queue limit until done is
 // called. It fails if the limit is reached. An existing queue needs no reservation.
 func (g *Guard) ReserveQueue(c *Request, name string) (done func(), err error) {
+	if c.isFromNobody() {
+		return nil, errNobody
+	}
 	name = g.Canonical(name)
-	if c == nil || c.Use == nil || c.Use.limits.Queues == 0 || g.opts.Catalog.Has(name) {
+	if c.Use == nil || c.Use.limits.Queues == 0 || g.opts.Catalog.Has(name) {
 		return func() {}, nil
 	}
 	limit := c.Use.limits.Queues
@@ -148,7 +151,10 @@ func (g *Guard) ReserveQueue(c *Request, name string) (done func(), err error) {
 // is called. Both use up the server's queue limit, so KeyLimits.Queues also bounds their sum, separately from the key's
 // queues. The sum covers the key's topics, their subscriptions, and its principal's subscriptions to other topics.
 func (g *Guard) ReserveTopic(ctx context.Context, c *Request, topic, queue string) (done func(), err error) {
-	if c == nil || c.Use == nil || c.Use.limits.Queues == 0 {
+	if c.isFromNobody() {
+		return nil, errNobody
+	}
+	if c.Use == nil || c.Use.limits.Queues == 0 {
 		return func() {}, nil
 	}
 	name := entry.Topic(topic)
@@ -177,7 +183,7 @@ func (g *Guard) countEntries(ctx context.Context, c *Request, name string, count
 	for _, prefix := range []string{entry.Topics, entry.Subscriptions} {
 		for _, q := range g.opts.Catalog.SNS().List(prefix, "", math.MaxInt) {
 			topic, _ := entry.Split(q.Name)
-			inPrefixes := c.Caller.AllowsTopic("sns:CreateTopic", topic) || c.Caller.AllowsTopic("sns:Subscribe", topic)
+			inPrefixes := c.Caller.Allows("sns:CreateTopic", topic) || c.Caller.Allows("sns:Subscribe", topic)
 			if inPrefixes || q.Attributes[sns.AttrPrincipal] == principal {
 				counted[q.Name] = true
 			}

@@ -67,7 +67,7 @@ func (g *Guard) CheckLastingWrite(c *Request, w LastingWrite) error {
 
 // singlesOut reports whether a Deny keeps the caller from sending to a queue, but not a principal that no policy names.
 func (g *Guard) singlesOut(c *Request, queue string) (bool, error) {
-	q, err := g.entry(queue, false)
+	q, err := g.queueEntry(queue)
 	if err != nil {
 		return false, err
 	}
@@ -93,5 +93,5 @@ func (g *Guard) CheckLoop(source, target string) error {
 // CheckOperatorRedrive checks the target of an operator's redrive. An operator has every permission, but the target
 // must not lead back to the source.
 func (g *Guard) CheckOperatorRedrive(source *catalog.Queue, to string) error {
-	return g.CheckLastingWrite(nil, LastingWrite{From: source, To: to})
+	return g.CheckLastingWrite(&Request{Caller: Operator()}, LastingWrite{From: source, To: to})
 }

@@ -11,7 +11,6 @@ import (
 const elasticMQRegion = "elasticmq"
 
 // ForeignARN explains why the region or account of a well-formed ARN is rejected. It returns "" if both are accepted.
-// c is nil for a queue from the configuration.
 func (p *Policies) ForeignARN(c *Request, text string) string {
 	a, ok := broker.ParseARN(text)
 	if !ok || (a.Yandex && !p.opts.StrictARNs) {
@@ -30,7 +29,7 @@ func (p *Policies) ForeignScope(c *Request, region, account string) string {
 		return ""
 	case p.opts.StrictARNs:
 		return fmt.Sprintf("The ARN has the region %.64s, but this server accepts only %s.", region, p.opts.Region)
-	case region == elasticMQRegion, c == nil, region == sigv4.Region(c.HTTP):
+	case region == elasticMQRegion, c.principal().IsServer(), !c.isFromNobody() && region == sigv4.Region(c.HTTP):
 		return ""
 	}
 	return fmt.Sprintf("The ARN has the region %.64s, which is neither this server's region, %s, nor the region that the request is signed for.", region, p.opts.Region)

@@ -106,13 +106,13 @@ func (g *Guard) coversOthers(q *catalog.Queue, granted func(*catalog.Queue) bool
 // the target's YDB topic. It returns true for actions that do not write.
 func (g *Guard) keyCoversOthers(c *Request, action, name string) (bool, error) {
 	onTopic := strings.HasPrefix(action, sns.ActionPrefix)
-	if c == nil || c.Caller == nil || useOf(action) != writing {
+	if c.Caller.NeedsNoKey() || useOf(action) != writing {
 		return true, nil
 	}
 	if path, _ := api.SplitName(name); !onTopic && (path == name || c.Caller.Allows(action, path)) {
 		return true, nil // most sends end here, without a catalog lookup
 	}
-	q, err := g.entry(name, onTopic)
+	q, err := g.entryOf(action, name)
 	if err != nil {
 		return false, err
 	}
@@ -123,13 +123,13 @@ func (g *Guard) keyCoversOthers(c *Request, action, name string) (bool, error) {
 }
 
 // deniedByOthers returns the reason if the policy of another queue or SNS topic on the YDB topic of q denies the
-// request, or "". Any of these policies can deny reading, writing and, if wholeTopic is set, configuring.
+// request, or "". Any of these policies can deny reading, writing and, in the scope wholeTopic, configuring.
 //
 // The policy of the queue orders can also deny any other action on orders@billing, and SNS deliveries to it. No other
 // policy can deny a delivery, because the publisher would not learn that its message is lost.
-func (g *Guard) deniedByOthers(r *policy.Request, q *catalog.Queue, wholeTopic bool) (reason string) {
+func (g *Guard) deniedByOthers(r *policy.Request, q *catalog.Queue, s scope) (reason string) {
 	u := useOf(r.Action)
-	if wholeTopic {
+	if s == wholeTopic {
 		u = configuring
 	}
 	if r.Service != "" { // an SNS delivery
@@ -144,22 +144,22 @@ func (g *Guard) deniedByOthers(r *policy.Request, q *catalog.Queue, wholeTopic b
 		} else if entry.Is(q.Name) || other.Name != topicPath(q) {
 			continue
 		}
-		if s := g.Policies.policyFor(&indirect, other).Denies(&indirect); s != nil {
-			return explain(&indirect, s.Name, "denies")
+		if deny := g.Policies.policyFor(&indirect, other).Denies(&indirect); deny != nil {
+			return explain(&indirect, deny.Name, "denies")
 		}
 	}
 	return ""
 }
 
-// grantedByOthers reports whether the caller's access key or the policies allow a write to the other queues and SNS
-// topics on the YDB topic of q. The reason is empty if no policy was needed.
-func (g *Guard) grantedByOthers(c *Request, r *policy.Request, q *catalog.Queue) (allowed bool, reason string, err error) {
+// grantedByOthers decides whether the caller's access key or the policies allow a write to the other queues and SNS
+// topics on the YDB topic of q.
+func (g *Guard) grantedByOthers(c *Request, r *policy.Request, q *catalog.Queue) (verdict, error) {
 	if useOf(r.Action) != writing {
-		return true, "", nil
+		return verdict{allowed: true}, nil
 	}
 
 	var grant, denial string
-	allowed, err = g.coversOthers(q, func(other *catalog.Queue) bool {
+	allowed, err := g.coversOthers(q, func(other *catalog.Queue) bool {
 		if action, name := writing.on(other); g.keyAllows(c, action, name) {
 			return true
 		}
@@ -173,9 +173,9 @@ func (g *Guard) grantedByOthers(c *Request, r *policy.Request, q *catalog.Queue)
 		return true
 	})
 	if !allowed {
-		return false, denial, err
+		return verdict{reason: denial}, err
 	}
-	return true, grant, nil
+	return verdict{allowed: true, reason: grant}, nil
 }
 
 // restate converts a request on q to the equivalent request on another queue or SNS topic that shares its YDB topic.
@@ -191,16 +191,28 @@ func (g *Guard) restate(r *policy.Request, u use, q, other *catalog.Queue) polic
 	return indirect
 }
 
-// MayAddQueue checks the permissions that creating a queue needs in addition to CreateQueue. topicExists refers to the
-// queue's YDB topic.
-func (g *Guard) MayAddQueue(c *Request, name string, attributes map[string]string, topicExists bool) error {
-	if topicExists {
+// TopicState says whether the YDB topic of a new queue exists. The zero value needs more permissions than the other.
+type TopicState uint8
+
+// The values of TopicState.
+const (
+	ExistingTopic TopicState = iota
+	NewTopic
+)
+
+// MayAddQueue checks the permissions that creating a queue needs in addition to CreateQueue. The gateway must have caught
+// up with the catalog, because it also completes the check of Create.
+func (g *Guard) MayAddQueue(c *Request, name string, attributes map[string]string, topic TopicState) error {
+	if err := g.authorizeUnseen(c); err != nil {
+		return err
+	}
+	if topic == ExistingTopic {
 		if err := g.require(c, demand{action: "ReceiveMessage", name: name}, "the YDB topic exists"); err != nil {
 			return err
 		}
 	}
 	q := &catalog.Queue{Name: g.Canonical(name)}
-	if !topicExists && !g.isShared(q) {
+	if topic == NewTopic && !g.isShared(q) {
 		return nil
 	}
 	return g.mayConfigureShared(c, q, withValues(attributes))
@@ -209,6 +221,9 @@ func (g *Guard) MayAddQueue(c *Request, name string, attributes map[string]strin
 // MayAddTopic checks the permissions that creating an SNS topic on an existing YDB topic needs in
 // addition to CreateTopic.
 func (g *Guard) MayAddTopic(c *Request, name string, attributes map[string]string) error {
+	if c.isFromNobody() {
+		return errNobody
+	}
 	q := &catalog.Queue{Name: entry.Topic(name), Attributes: attributes}
 	path := topicPath(q)
 	if path == "" {
@@ -232,6 +247,9 @@ func withValues(attributes map[string]string) map[string]string {
 // MayConfigure checks the extra permissions needed to set attributes of a queue or SNS topic whose YDB topic is shared.
 // An empty value removes an attribute.
 func (g *Guard) MayConfigure(c *Request, q *catalog.Queue, set map[string]string) error {
+	if c.isFromNobody() {
+		return errNobody
+	}
 	if !g.isShared(q) {
 		return nil
 	}
@@ -264,6 +282,9 @@ func (g *Guard) MayChangePolicy(c *Request, q *catalog.Queue) error {
 // MayRedriveSubscription checks the extra permission needed to set a subscription's RedrivePolicy: sns:Subscribe, if
 // the SNS topic shares its YDB topic.
 func (g *Guard) MayRedriveSubscription(c *Request, topic *catalog.Queue, queue string) error {
+	if c.isFromNobody() {
+		return errNobody
+	}
 	if !g.isShared(topic) {
 		return nil
 	}
@@ -274,6 +295,9 @@ func (g *Guard) MayRedriveSubscription(c *Request, topic *catalog.Queue, queue s
 // MayChangeTags checks the extra permission needed to change the tags of q if its YDB topic is shared and its Policy
 // has conditions on tags.
 func (g *Guard) MayChangeTags(c *Request, q *catalog.Queue) error {
+	if c.isFromNobody() {
+		return errNobody
+	}
 	if !g.isShared(q) || !g.policyOf(q).UsesResourceTags() {
 		return nil
 	}
@@ -283,6 +307,9 @@ func (g *Guard) MayChangeTags(c *Request, q *catalog.Queue) error {
 // MayDelete keeps a caller from bypassing a Deny by deleting the queue or SNS topic that has it. If the YDB topic would
 // stay, so would the protected messages, and the caller needs permission to configure the whole topic.
 func (g *Guard) MayDelete(ctx context.Context, c *Request, q *catalog.Queue) error {
+	if c.isFromNobody() {
+		return errNobody
+	}
 	if topicPath(q) == "" || !g.policyOf(q).HasDeny() {
 		return nil
 	}
@@ -306,6 +333,9 @@ func (g *Guard) MayDelete(ctx context.Context, c *Request, q *catalog.Queue) err
 // on the topic's path. Policies need not be checked: a policy on that path would belong to another queue, whose
 // consumer prevents the drop anyway.
 func (g *Guard) MayDropTopic(c *Request, q *catalog.Queue) bool {
+	if c.isFromNobody() {
+		return false
+	}
 	path := topicPath(q)
 	return path == q.Name || g.keyAllows(c, "DeleteQueue", path)
 }
@@ -324,7 +354,7 @@ func (g *Guard) policyOf(q *catalog.Queue) *policy.Policy {
 
 // mayAdminister rejects a caller who may not configure the whole YDB topic of q.
 func (g *Guard) mayAdminister(c *Request, q *catalog.Queue, because string) error {
-	return g.require(c, demand{action: "SetQueueAttributes", name: topicPath(q), wholeTopic: true}, because)
+	return g.require(c, demand{action: "SetQueueAttributes", name: topicPath(q), scope: wholeTopic}, because)
 }
 
 // require checks a permission that a request needs beyond its own action. The argument "because" explains in the
@@ -344,5 +374,5 @@ func (g *Guard) MayAddConsumer(c *Request, name string) error {
 		return err
 	}
 	done()
-	return g.MayAddQueue(c, name, nil, true)
+	return g.MayAddQueue(c, name, nil, ExistingTopic)
 }

@@ -105,7 +105,7 @@ func redriveConflict(c *catalog.Catalog, policies *auth.Policies, all []Queue, d
 	}
 
 	admitted := api.RedriveAdmitsAny(target.Attributes[api.AttrRedriveAllowPolicy], func(arn string) bool {
-		return names.NameOfARN(arn) == source.Name && policies.ForeignARN(nil, arn) == ""
+		return names.NameOfARN(arn) == source.Name && policies.ForeignARN(&auth.Request{Caller: auth.Server()}, arn) == ""
 	})
 	if !admitted && !allowDeclared {
 		return api.RedriveRejected(redrive)

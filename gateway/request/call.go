@@ -8,8 +8,7 @@ import (
 	"sqsgate/gateway/wire"
 )
 
-// Call holds the per-request state that an action needs. A nil Call stands for the gateway itself, while it applies
-// its declarations.
+// Call holds the per-request state that an action needs.
 type Call struct {
 	auth.Request
 	Event Event
@@ -38,10 +37,8 @@ type Call struct {
 	SendOutcome *operator.SendOutcome
 }
 
-// Auth returns what access control knows of the call. It is nil for a nil Call.
-func (c *Call) Auth() *auth.Request {
-	if c == nil {
-		return nil
-	}
-	return &c.Request
-}
+// ByServer returns a call that the gateway itself makes, to apply its declarations.
+func ByServer() *Call { return &Call{Request: auth.Request{Caller: auth.Server()}} }
+
+// Auth returns what access control knows of the call.
+func (c *Call) Auth() *auth.Request { return &c.Request }

@@ -55,9 +55,6 @@ func (h *Handler) mayUseARN(c *request.Call, parameter string, arn sns.ARN) erro
 // mayUseTopic rejects a topic that the caller may not use with this action. It runs before the
 // lookup, so that the response does not reveal whether the topic exists.
 func (h *Handler) mayUseTopic(c *request.Call, name string) error {
-	if c == nil {
-		return nil
-	}
 	c.Event.Topic = name
 	return h.guard.Authorize(c.Auth(), c.Action, name)
 }
@@ -66,20 +63,20 @@ func (h *Handler) mayUseTopic(c *request.Call, name string) error {
 // action. Without authentication it stops at listLimit.
 func (h *Handler) visibleTopics(ctx context.Context, c *request.Call, after string) ([]topics.Topic, error) {
 	list, err := h.topics.Topics(ctx, after, listLimit(c))
-	return slices.DeleteFunc(list, func(t topics.Topic) bool { return !c.MayTopic(t.Name) }), err
+	return slices.DeleteFunc(list, func(t topics.Topic) bool { return !c.May(t.Name) }), err
 }
 
 // visibleSubscriptions returns the subscriptions of a topic for which the caller is already authorized. If topic is
 // "", it returns those of all topics that the caller may use.
 func (h *Handler) visibleSubscriptions(ctx context.Context, c *request.Call, topic, after string) ([]topics.Subscription, error) {
 	list, err := h.topics.Subscriptions(ctx, topic, after, listLimit(c))
-	return slices.DeleteFunc(list, func(sub topics.Subscription) bool { return topic == "" && !c.MayTopic(sub.Topic) }), err
+	return slices.DeleteFunc(list, func(sub topics.Subscription) bool { return topic == "" && !c.May(sub.Topic) }), err
 }
 
 // listLimit returns how many items a list must fetch to fill a page and detect the next page. With authentication,
 // there is no limit, because any number of items may be hidden from the caller.
 func listLimit(c *request.Call) int {
-	if c.Caller != nil {
+	if !c.Caller.NeedsNoKey() {
 		return math.MaxInt
 	}
 	return sns.PageSize + 1

@@ -5,16 +5,18 @@ import (
 	"errors"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/request"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/sns/declared"
 )
 
 // SubscribeDeclared checks the targets of a subscription, and creates it unless it exists.
 func (h *Handler) SubscribeDeclared(ctx context.Context, topic string, d *declared.Subscription) (created bool, err error) {
-	if err := h.checkDeliveryTarget(nil, topic, d.Queue); err != nil {
+	c := request.ByServer()
+	if err := h.checkDeliveryTarget(c, topic, d.Queue); err != nil {
 		return false, err
 	}
-	stored, err := h.checkSubscription(nil, topic, d.Queue, d.Attributes, nil)
+	stored, err := h.checkSubscription(c, topic, d.Queue, d.Attributes, nil)
 	if err != nil {
 		return false, err
 	}
@@ -25,7 +27,7 @@ func (h *Handler) SubscribeDeclared(ctx context.Context, topic string, d *declar
 	}
 
 	stored[sns.AttrEndpoint] = h.broker.ARN(d.Queue)
-	stored[sns.AttrPrincipal] = h.guard.CallerARN(nil)
+	stored[sns.AttrPrincipal] = h.guard.CallerARN(c.Auth())
 	_, created, err = h.topics.Subscribe(ctx, topic, d.Queue, stored)
 	return created, err
 }
@@ -36,7 +38,7 @@ func (h *Handler) CheckDeclaredDeadLetters(ctx context.Context, topic, queue str
 	if target == "" {
 		return nil
 	}
-	if _, err := h.checkSubscription(nil, topic, queue, attributes, nil); err != nil {
+	if _, err := h.checkSubscription(request.ByServer(), topic, queue, attributes, nil); err != nil {
 		return err
 	}
 	return h.requireQueue(ctx, h.broker.NameOfARN(target))
@@ -48,7 +50,7 @@ func (h *Handler) requireQueue(ctx context.Context, name string) error {
 	if name == "" {
 		return nil
 	}
-	_, err := h.opts.LookupQueue(ctx, nil, name)
+	_, err := h.opts.LookupQueue(ctx, request.ByServer(), name)
 	if errors.Is(err, catalog.ErrNotFound) {
 		return sns.Errorf(sns.NotFound, "the queue %q does not exist: declare it under queues", name)
 	}

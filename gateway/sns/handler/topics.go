@@ -172,7 +172,7 @@ func (h *Handler) ListTopics(ctx context.Context, c *request.Call, r *sns.ListRe
 	if err != nil {
 		return nil, err
 	}
-	c.ListScope = api.ListScope(c.MayTopic)
+	c.ListScope = api.ListScope(c.May)
 
 	res := &sns.TopicList{}
 	list, res.NextToken = sns.Page(list, func(t topics.Topic) string { return t.Name })
