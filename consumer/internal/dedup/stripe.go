@@ -43,15 +43,26 @@ func newStripe(w *Window, t *idCounter) *stripe {
 func (s *stripe) reserve(key Key, now int64) (r Reservation, other <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	first, known, other := s.findLocked(key, now)
+	if !known && other == nil {
+		s.inFlight[journaled(key)] = sendInFlight{done: make(chan struct{})}
+	}
+	return Reservation{Key: key, Duplicate: known, First: first}, other
+}
+
+// find is like reserve, but reserves nothing.
+func (s *stripe) find(key Key, now int64) (first Position, known bool, other <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.findLocked(key, now)
+}
+
+func (s *stripe) findLocked(key Key, now int64) (first Position, known bool, other <-chan struct{}) {
 	s.index.forgetFuture(now)
 	if first, known := s.lookup(key, now); known {
-		return Reservation{Key: key, Duplicate: true, First: first}, nil
+		return first, true, nil
 	}
-	if send, reserved := s.inFlight[journaled(key)]; reserved {
-		return Reservation{}, send.done
-	}
-	s.inFlight[journaled(key)] = sendInFlight{done: make(chan struct{})}
-	return Reservation{Key: key}, nil
+	return Position{}, false, s.inFlight[journaled(key)].done
 }
 
 func (s *stripe) complete(e Entry) {

@@ -106,3 +106,75 @@ func TestLaggingOwnerDropsNoSendByTheFormerScope(t *testing.T) {
 		wantGroups(owner.Stack, "ann", "bob", "eve")
 	})
 }
+
+// sendID sends a message whose body is its group, and returns the message ID.
+func sendID(s *teststack.Stack, id, group string) string {
+	s.T.Helper()
+	in := object{"QueueUrl": "q.fifo", "MessageBody": group, "MessageGroupId": group, "MessageDeduplicationId": id}
+	return teststack.Text(s.CallWithRetries("SendMessage", in)["MessageId"])
+}
+
+func TestChangeOfScopeForgetsNoID(t *testing.T) {
+	t.Parallel()
+	for from, to := range map[string]string{"queue": "messageGroup", "messageGroup": "queue"} {
+		for _, event := range []string{"nothing", "split", "failover"} {
+			t.Run(from+" and "+event, func(t *testing.T) {
+				teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
+					f.All[0].CreateQueue("q.fifo", object{"FifoQueue": "true", "DeduplicationScope": from})
+					owner, others := f.Owner("q.fifo")
+					s := others[0].Stack
+					first := sendID(s, "1", "ann")
+					wantGroups(s, "ann")
+
+					s.Call("SetQueueAttributes", scopeChange(to))
+					switch event {
+					case "split":
+						testcheck.Must(t, s.Control.Split("/local/q.fifo", 0))
+					case "failover":
+						f.Kill(owner)
+					}
+					if again := sendID(s, "1", "ann"); again != first {
+						t.Errorf("the retry got the message ID %s, want %s", again, first)
+					}
+					sendID(s, "1", "bob")
+					sendID(s, "1", "bob")
+					sendID(s, "1", "ann")
+					wantGroups(s, "bob")
+
+					testcheck.Sleep(5 * time.Minute)
+					sendID(s, "1", "ann")
+					wantGroups(s, "ann")
+				})
+			})
+		}
+	}
+}
+
+func TestPurgeClearsTheIDsOfTheFormerScope(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
+		sendOneID(s, "1", "ann")
+		s.Call("SetQueueAttributes", scopeChange("messageGroup"))
+		s.Call("PurgeQueue", object{"QueueUrl": "q.fifo"})
+		sendOneID(s, "1", "ann")
+		wantGroups(s, "ann")
+	})
+}
+
+// The topic has removed ann's message, and bob's is the next one there.
+func TestSendIsDeliveredIfTheGroupOfItsIDIsUnknown(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
+		sendOneID(s, "1", "ann")
+		wantGroups(s, "ann")
+		testcheck.Must(t, s.Control.Expire("/local/q.fifo"))
+		sendOneID(s, "2", "bob")
+		wantGroups(s, "bob")
+
+		s.Call("SetQueueAttributes", scopeChange("messageGroup"))
+		sendOneID(s, "1", "bob")
+		wantGroups(s, "bob")
+	})
+}
