@@ -18,6 +18,12 @@ func IsFIFOName(name string) bool {
 	return strings.HasSuffix(topic, fifoSuffix)
 }
 
+// DefaultsToFIFO reports whether a queue of this name is a FIFO queue if no CreateQueue request chooses its type: its
+// topic's name or the consumer that it names ends in .fifo.
+func DefaultsToFIFO(name string) bool {
+	return IsFIFOName(name) || strings.HasSuffix(name, fifoSuffix)
+}
+
 // SplitName splits an extended name dir/topic@consumer at its last @. The
 // consumer is empty when the name has none.
 func SplitName(name string) (topic, consumer string) {

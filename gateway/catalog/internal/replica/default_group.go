@@ -6,5 +6,5 @@ func (q *Queue) ReceiveOnly() bool { return q.FIFO && FIFOByConsumer(q.Topic, q.
 
 // FIFOByConsumer reports whether a queue is FIFO only by the name of its consumer.
 func FIFOByConsumer(topic, consumer string) bool {
-	return HasFIFOSuffix(consumer) && !HasFIFOSuffix(topic)
+	return hasFIFOSuffix(consumer) && !hasFIFOSuffix(topic)
 }

@@ -74,8 +74,7 @@ func (n Names) Name(topic string) string {
 	return strings.TrimPrefix(strings.TrimPrefix(topic, n.Root), "/")
 }
 
-// HasFIFOSuffix reports whether an externally created topic becomes a FIFO queue.
-func HasFIFOSuffix(topic string) bool { return strings.HasSuffix(topic, fifoSuffix) }
+func hasFIFOSuffix(name string) bool { return strings.HasSuffix(name, fifoSuffix) }
 
 // ValidPart checks the characters YDB allows in path parts; consumers use the
 // same ones.

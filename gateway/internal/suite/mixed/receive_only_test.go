@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/sns"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
 )
@@ -29,17 +31,52 @@ func TestAnyTopicCanBeReadInOrder(t *testing.T) {
 	})
 }
 
-func TestSuffixOfAConsumerAloneMakesNoFIFOQueue(t *testing.T) {
-	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
-		s.CreateYDBTopic("/local/jobs", 1, "adopted.fifo")
-		s.CreateQueue("jobs@created.fifo", nil)
+func TestConsumerWithTheFIFOSuffixIsReadInOrderWhoeverAddsIt(t *testing.T) {
+	p := teststack.Options{Catalog: func(o *catalog.Options) { o.AutoCreateConsumer = true }}
+	teststack.Run(t, p, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/jobs", 1, "found.fifo", "named.fifo")
+		s.WriteRecords("/local/jobs", 0, "first", teststack.TextRecord("created"))
+		s.WriteRecords("/local/jobs", 0, "restarted", teststack.TextRecord("paid"))
+		s.CreateQueue("jobs@named.fifo", object{"FifoQueue": "true"})
 
-		for _, name := range []string{"jobs@adopted.fifo", "jobs@created.fifo"} {
-			s.WantError("CreateQueue", object{"QueueName": name, "Attributes": object{"FifoQueue": "true"}}, http.StatusBadRequest, "attribute FifoQueue")
-			s.Send(s.QueueURL(name), "without a group")
+		for _, name := range []string{"jobs@found.fifo", "jobs@named.fifo", "jobs@automatic.fifo"} {
+			wantInOrder(s, s.QueueURL(name), "created", "paid")
+			wantDefaultGroup(s, s.QueueURL(name), "single")
 		}
-		if n := len(s.Drain(s.QueueURL("jobs@adopted.fifo"))); n != 2 {
-			t.Errorf("received %d of 2 messages", n)
+	})
+}
+
+func TestStandardQueueWithTheFIFOSuffixKeepsItsType(t *testing.T) {
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		const name = "jobs@created.fifo"
+		s.CreateYDBTopic("/local/jobs", 1)
+		s.CreateQueue(name, nil)
+
+		s.WantError("CreateQueue", object{"QueueName": name, "Attributes": object{"FifoQueue": "true"}}, http.StatusBadRequest, "attribute FifoQueue")
+		s.Send(s.CreateQueue(name, nil), "without a group")
+		s.WantDrained(name, "without a group")
+	})
+}
+
+func TestFIFOSNSTopicReadsAnyTopicInOrder(t *testing.T) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/changes", 1)
+		q := s.CreateQueue("subscribed.fifo", object{"FifoQueue": "true"})
+		s.CallSNS("CreateTopic", teststack.CreateTopicParams("changes.fifo", "YdbTopic", "changes")...)
+		s.CallSNS("Subscribe", teststack.AppendAttributes([]string{
+			"TopicArn", teststack.TopicARNPrefix + "changes.fifo", "Protocol", "sqs", "Endpoint", teststack.QueueARNPrefix + "subscribed.fifo",
+		}, "RawMessageDelivery", "true")...)
+
+		s.WriteRecords("/local/changes", 0, "first", teststack.TextRecord("insert"))
+		s.WriteRecords("/local/changes", 0, "restarted", teststack.TextRecord("delete"))
+		wantInOrder(s, q, "insert", "delete")
+
+		// A topic that was stored without a default group can still be requested, and reports the one that it uses.
+		s.CreateSNSTopic("stored.fifo", teststack.Attributes{"YdbTopic": "changes"})
+		s.CallSNS("CreateTopic", teststack.CreateTopicParams("stored.fifo", "YdbTopic", "changes")...)
+		stored := sns.Topic{ARN: teststack.TopicARNPrefix + "stored.fifo", Attributes: map[string]string{"YdbTopic": "changes"}}
+		if got := stored.Describe(0)["YdbDefaultGroup"]; got != "producer" {
+			t.Errorf("the stored topic reports the default group %q", got)
 		}
 	})
 }
