@@ -22,7 +22,7 @@ const checkTimeout = 10 * time.Second
 // SettingsError means that a setting of this gateway contradicts the stored state. The gateway has
 // changed no queue and must not serve any.
 type SettingsError struct {
-	// Setting is the name of the flag: "queue-root", "consumer", "state-root" or "change-settings-from".
+	// Setting is the name of the flag, such as "queue-root".
 	Setting string
 	// Value is this gateway's value.
 	Value string
@@ -42,9 +42,10 @@ type Options struct {
 	Names  replica.Names
 	// StateRoot is the state root as the operator has spelled it, for errors.
 	StateRoot string
-	// RecordSettings, ChangeFrom and Admitting are described in catalog.Options.
+	// RecordSettings, ChangeFrom, Renaming and Admitting are described in catalog.Options.
 	RecordSettings bool
 	ChangeFrom     *replica.Deployment
+	Renaming       func() error
 	Admitting      func(ctx context.Context) error
 	Logger         *slog.Logger
 }
@@ -192,6 +193,11 @@ func (g *Gate) recordChange(ctx context.Context, recorded replica.Deployment) er
 	own := g.names.Deployment()
 	if obstacle != nil {
 		return disagreement(own, recorded, fmt.Errorf("cannot change the settings from %s: %w", recorded, obstacle))
+	}
+	if g.opts.Renaming != nil {
+		if err := g.opts.Renaming(); err != nil {
+			return err
+		}
 	}
 	if err := g.checkNeighbors(ctx); err != nil {
 		return err

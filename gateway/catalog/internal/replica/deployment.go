@@ -39,6 +39,24 @@ func (d Deployment) valid() bool {
 	return ValidPart(d.Consumer) && (d.QueueRoot == "" || !slices.ContainsFunc(strings.Split(d.QueueRoot, "/"), invalid))
 }
 
+// ARNSettings holds the settings that decide which ARNs match a queue or an SNS topic. They are recorded only so that a
+// starting gateway can tell what has changed.
+type ARNSettings struct {
+	Account string `json:"account,omitempty"`
+	// Region is "" if only the account was recorded. StrictARNs is then unknown too.
+	Region     string `json:"region,omitempty"`
+	StrictARNs bool   `json:"strict_arns,omitempty"`
+}
+
+// CompletedBy returns a with the values of other in place of those that were not recorded.
+func (a ARNSettings) CompletedBy(other ARNSettings) ARNSettings {
+	if a.Region == "" {
+		other.Account = cmp.Or(a.Account, other.Account)
+		return other
+	}
+	return a
+}
+
 // Deployment returns the settings that the log records.
 func (n Names) Deployment() Deployment {
 	return Deployment{QueueRoot: n.Relative(n.Root), Consumer: n.Consumer}
@@ -66,9 +84,9 @@ func (n Names) nameOf(q *Queue) (string, bool) {
 }
 
 // deploy applies a record that sets the queue root and default consumer. The first such record wins. A later one takes
-// effect only if its Replaces field matches the current settings. The record's account takes effect in any case.
+// effect only if its Replaces field matches the current settings. The record's ARNSettings take effect in any case.
 func (s *state) deploy(r *Record) (Outcome, []Change) {
-	s.account = cmp.Or(r.Account, s.account)
+	s.arns = cmp.Or(r.ARNSettings, s.arns)
 	to := s.names.With(*r.Deployment)
 	switch {
 	case s.deployment == nil:
@@ -86,7 +104,7 @@ func (s *state) deploy(r *Record) (Outcome, []Change) {
 		return Outcome{Verdict: Applied}, nil
 	}
 	// Only the queue names change. Every queue keeps its topic, its consumer and the state of its messages.
-	renamed := Record{Deployment: r.Deployment, Account: s.account, Protocol: s.level}
+	renamed := Record{Deployment: r.Deployment, ARNSettings: s.arns, Protocol: s.level}
 	add := func(list *[]storedQueue, f Orphan) {
 		if name, ok := to.nameOf(&f.Queue); ok {
 			q := stored(f.Entry)

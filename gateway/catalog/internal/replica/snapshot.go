@@ -131,7 +131,7 @@ func (l *Log) appendPart(ctx context.Context, r *Record) error {
 }
 
 func split(whole *Record, id string) []Record {
-	empty := Record{Op: OpSnapshot, Upto: whole.Upto, Snapshot: id, Deployment: whole.Deployment, Account: whole.Account, Protocol: whole.Protocol}
+	empty := Record{Op: OpSnapshot, Upto: whole.Upto, Snapshot: id, Deployment: whole.Deployment, ARNSettings: whole.ARNSettings, Protocol: whole.Protocol}
 	parts := []Record{empty}
 	last := 0
 	size := 0

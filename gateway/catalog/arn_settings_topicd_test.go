@@ -9,12 +9,16 @@ import (
 	"sqsgate/internal/testing/testcheck"
 )
 
+func arnsOf(account string) catalog.ARNSettings {
+	return catalog.ARNSettings{Account: account, Region: "region-" + account, StrictARNs: true}
+}
+
 func TestAccountIsRecordedOnceAndSurvivesSnapshotsAndNewSettings(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *server) {
 		recording := func(o *catalog.Options) { o.RecordSettings, o.SnapshotAfter = true, 1 }
 		c, stop := s.gateway(recording)
 		for _, account := range []string{"111122223333", "444455556666"} {
-			testcheck.Must(t, c.RecordAccount(t.Context(), account))
+			testcheck.Must(t, c.RecordARNSettings(t.Context(), arnsOf(account)))
 			s.create(c, "q"+account)
 			testcheck.Elapse(time.Minute)
 			stop()
@@ -22,10 +26,10 @@ func TestAccountIsRecordedOnceAndSurvivesSnapshotsAndNewSettings(t *testing.T) {
 			c, stop = s.gateway(recording)
 			testcheck.Elapse(time.Minute)
 			before := s.logEnd()
-			if got := c.Account(); got != account {
-				t.Fatalf("after a restart, the account is %q, want %q", got, account)
+			if got := c.ARNSettings(); got != arnsOf(account) {
+				t.Fatalf("after a restart, the settings are %+v, want %q", got, account)
 			}
-			testcheck.Must(t, c.RecordAccount(t.Context(), account))
+			testcheck.Must(t, c.RecordARNSettings(t.Context(), arnsOf(account)))
 			testcheck.Elapse(time.Minute)
 			if got := s.logEnd() - before; got != 0 {
 				t.Errorf("an unchanged account cost %d records, want none", got)
@@ -36,8 +40,8 @@ func TestAccountIsRecordedOnceAndSurvivesSnapshotsAndNewSettings(t *testing.T) {
 		c, _ = s.gateway(func(o *catalog.Options) {
 			o.Consumer, o.ChangeFrom = "other", &catalog.Deployment{Consumer: consumer}
 		})
-		if got := c.Account(); got != "444455556666" {
-			t.Errorf("after a change of the consumer, the account is %q, want 444455556666", got)
+		if got := c.ARNSettings(); got != arnsOf("444455556666") {
+			t.Errorf("after a change of the consumer, the settings are %+v, want 444455556666", got)
 		}
 	})
 }
@@ -50,27 +54,27 @@ func TestAccountDoesNotWaitForAFullDatabase(t *testing.T) {
 		c := s.admitted("@a")
 
 		start := time.Now()
-		testcheck.Must(t, c.RecordAccount(t.Context(), "111122223333"))
+		testcheck.Must(t, c.RecordARNSettings(t.Context(), arnsOf("111122223333")))
 		if waited := time.Since(start); waited != 0 {
-			t.Errorf("RecordAccount waited %v, want no wait", waited)
+			t.Errorf("RecordARNSettings waited %v, want no wait", waited)
 		}
 
 		testcheck.Sleep(time.Minute)
 		testcheck.Must(t, c.Ready())
 		release()
 		testcheck.Sleep(time.Minute)
-		if got := c.Account(); got != "111122223333" {
-			t.Errorf("once there is space, the account is %q, want 111122223333", got)
+		if got := c.ARNSettings(); got != arnsOf("111122223333") {
+			t.Errorf("once there is space, the settings are %+v, want 111122223333", got)
 		}
 
-		testcheck.Must(t, c.RecordAccount(t.Context(), "444455556666"))
-		if got := c.Account(); got != "444455556666" {
-			t.Errorf("right after a change, the account is %q, want 444455556666", got)
+		testcheck.Must(t, c.RecordARNSettings(t.Context(), arnsOf("444455556666")))
+		if got := c.ARNSettings(); got != arnsOf("444455556666") {
+			t.Errorf("right after a change, the settings are %+v, want 444455556666", got)
 		}
 
 		defer s.control.FillDatabase()()
 		start = time.Now()
-		if err := c.RecordAccount(t.Context(), "111122223333"); err == nil || time.Since(start) > 5*time.Second {
+		if err := c.RecordARNSettings(t.Context(), arnsOf("111122223333")); err == nil || time.Since(start) > 5*time.Second {
 			t.Errorf("a change in a full database returned %v after %v, want a quick error", err, time.Since(start))
 		}
 	})
