@@ -94,6 +94,10 @@ func (g *embeddedGateway) checkDeduplication(name string, q releasedQueue) {
 func (g *embeddedGateway) renumbered(name string, m releasedMessage) string {
 	g.t.Helper()
 	const offsetMask, maxPartitions = 1<<48 - 1, 3
+	if len(m.Sequence) > len(codec.UniqueSequenceNumber(0, 0)) { // It follows a restore, so it is already unique.
+		return m.Sequence
+	}
+
 	released, err := strconv.ParseInt(m.Sequence, 10, 64)
 	testcheck.Must(g.t, err)
 	q, err := g.process.catalog.Get(g.t.Context(), name)

@@ -77,9 +77,11 @@ func main() {
 }
 
 // writeRelease stores every kind of data. A graceful stop writes snapshots, and the next start moves them into tables.
-// A kill leaves journal records in the write-ahead log.
+// That start also records a restore, which changes the IDs of later messages. A kill leaves journal records in the
+// write-ahead log.
 func (w *writer) writeRelease() {
 	w.session(os.Args[1], syscall.SIGTERM, func() { w.fillAll("stopped") })
+	must(exec.Command(os.Args[1], "store", "mark-restored", filepath.Join(w.dir, "data")).Run())
 	w.session(os.Args[1], syscall.SIGKILL, func() { w.fillAll("killed") })
 	if blobs, _ := filepath.Glob(filepath.Join(w.dir, "data", "*.blob")); len(blobs) == 0 {
 		panic("the directory has no blob file")
@@ -115,6 +117,10 @@ func (w *writer) fillAll(prefix string) {
 	w.fillSplit(prefix + "-split.fifo")
 	w.create(prefix+"-delayed.fifo", object{"DelaySeconds": "400"})
 	w.send(prefix+"-delayed.fifo", "delayed", object{})
+	w.create(prefix+"-scoped.fifo", object{})
+	w.call("SetQueueAttributes", prefix+"-scoped.fifo", object{"Attributes": object{"DeduplicationScope": "messageGroup"}}, nil)
+	w.send(prefix+"-scoped.fifo", "visible", object{"MessageDeduplicationId": "shared"})
+	w.send(prefix+"-scoped.fifo", "visible", object{"MessageDeduplicationId": "shared"})
 	w.create(prefix+"-purged", object{})
 	w.send(prefix+"-purged", "deleted", object{})
 	w.call("PurgeQueue", prefix+"-purged", object{}, nil)
