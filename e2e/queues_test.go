@@ -4,11 +4,16 @@ package e2e
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-sdk/v3"
+	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 )
 
 const noQueue = "AWS.SimpleQueueService.NonExistentQueue"
@@ -19,13 +24,38 @@ func TestQueues(t *testing.T) {
 		eachProtocol(t, d, func(t *testing.T, a *Actions) {
 			for _, kind := range []string{"standard", "kind.fifo"} {
 				name := t.Name()[strings.LastIndex(t.Name(), "/")+1:] + "-queue-" + kind
-				queueLifecycle(t, a, name)
+				queueLifecycle(t, d, a, name)
 			}
 		})
 	})
 }
 
-func queueLifecycle(t *testing.T, a *Actions, name string) {
+// defaultRetention returns the MessageRetentionPeriod that a new queue must report. That is four days, unless the cluster
+// lets the queue's topic keep unread messages for less.
+func defaultRetention(t *testing.T, d *Deployment, queue string) string {
+	t.Helper()
+	const fourDays = 4 * 24 * time.Hour
+	db := d.YDB(t)
+	topic := d.topicOf(queue)
+	described := succeed(db.Topic().Describe(t.Context(), topic))(t)
+
+	kept := described.RetentionPeriod
+	for _, c := range described.Consumers {
+		kept = max(kept, c.AvailabilityPeriod)
+		if c.Important {
+			kept = fourDays
+		}
+	}
+	if kept < fourDays {
+		err := db.Topic().Alter(t.Context(), topic, topicoptions.AlterWithRetentionPeriod(fourDays))
+		if !ydb.IsOperationError(err, Ydb.StatusIds_BAD_REQUEST) {
+			t.Errorf("%s keeps unread messages for only %s, but the cluster does not reject four days: %v", topic, kept, err)
+		}
+	}
+	return strconv.Itoa(int(min(kept, fourDays).Seconds()))
+}
+
+func queueLifecycle(t *testing.T, d *Deployment, a *Actions, name string) {
 	q := a.Create(t, name, attributes{"VisibilityTimeout": "7"})
 	if !strings.HasSuffix(*q.URL, "/000000000000/"+name) {
 		t.Errorf("URL %s", *q.URL)
@@ -57,7 +87,7 @@ func queueLifecycle(t *testing.T, a *Actions, name string) {
 	}
 	got := q.Attributes()
 	want := attributes{
-		"VisibilityTimeout": "9", "DelaySeconds": "0", "MaximumMessageSize": "1048576", "MessageRetentionPeriod": "345600",
+		"VisibilityTimeout": "9", "DelaySeconds": "0", "MaximumMessageSize": "1048576", "MessageRetentionPeriod": defaultRetention(t, d, name),
 		"QueueArn": "arn:aws:sqs:us-east-1:000000000000:" + name, "ApproximateNumberOfMessages": "0",
 		"ApproximateNumberOfMessagesNotVisible": "0", "ApproximateNumberOfMessagesDelayed": "0",
 	}
