@@ -2,6 +2,7 @@ package topicd
 
 import (
 	"runtime"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,4 +46,31 @@ func TestRestoreWithAWrongClockKeepsMessagesForOnePeriod(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestClockBehindTheBackupDoesNotUseUpTheRestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := markedCopy(t)
+		testcheck.Sleep(3 * time.Hour)
+
+		slow := new(testfault.Clock)
+		slow.Set(-5 * time.Hour)
+		_, err := New(Options{FS: disk, DataDir: "data", BlobBytes: 1, Clock: slow})
+		if err == nil || !strings.Contains(err.Error(), "the clock is 2h0m0s behind the backup") {
+			t.Fatalf("starting with a slow clock: %v", err)
+		}
+
+		ts, _ := startWithClock(t, disk, 0)
+		testcheck.Sleep(59 * time.Minute)
+		ts.wantStart(t, "just before the period ends", 0)
+	})
+}
+
+func TestRestoreAllowsTheSkewBetweenTwoMachines(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ts, _ := startWithClock(t, markedCopy(t), -restoreClockSkew)
+		if history := ts.restoresOf(t); len(history) != 1 {
+			t.Errorf("the restores are %+v, want one", history)
+		}
+	})
 }

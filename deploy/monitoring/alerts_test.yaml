@@ -33,6 +33,9 @@ tests:
       - {series: 'sqsgate_queue_retention_seconds{queue="idle"}', values: 60x12}
       - {series: 'sqsgate_queue_oldest_message_age_seconds{queue="delayed"}', values: 900x12}
       - {series: 'sqsgate_queue_retention_seconds{queue="delayed"}', values: 3600x12}
+      - {series: 'sqsgate_queue_oldest_message_age_seconds{queue="restored"}', values: 90000+60x12}
+      - {series: 'sqsgate_queue_retention_used_seconds{queue="restored"}', values: 0+60x12}
+      - {series: 'sqsgate_queue_retention_seconds{queue="restored"}', values: 3600x12}
     alert_rule_test:
       - {alertname: SqsgateBacklogExpiring, eval_time: 7m, exp_alerts: []}
       - alertname: SqsgateBacklogExpiring

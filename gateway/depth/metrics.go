@@ -66,6 +66,7 @@ type Metrics struct {
 	opts   Options
 
 	messages, age, retention, info, omitted, unknown *prometheus.Desc
+	retentionUsed                                    *prometheus.Desc
 	redriveIgnored                                   *prometheus.Desc
 
 	traffic *traffic.Collector
@@ -109,6 +110,8 @@ func NewMetrics(b *broker.Broker, log *slog.Logger, opts Options) *Metrics {
 		unknown:   desc("sqsgate_queue_depth_unknown", "Queues whose depth is not exported because they have not been counted in the last three minutes."),
 		traffic:   traffic.NewCollector(b.Traffic, opts.MaxQueues, opts.Filter),
 
+		retentionUsed: desc("sqsgate_queue_retention_used_seconds",
+			"How much of the retention period the oldest message of a queue has used, while a restore makes that less than its age. Otherwise the series is absent.", "queue"),
 		redriveIgnored: desc("sqsgate_queue_redrive_ignored",
 			"1 while the RedrivePolicy of a queue has no effect, because its dead-letter queue is missing or unusable. Otherwise the series is absent.", "queue"),
 	}
@@ -116,7 +119,7 @@ func NewMetrics(b *broker.Broker, log *slog.Logger, opts Options) *Metrics {
 
 // Describe implements prometheus.Collector.
 func (m *Metrics) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{m.messages, m.age, m.retention, m.info, m.redriveIgnored, m.omitted, m.unknown} {
+	for _, d := range []*prometheus.Desc{m.messages, m.age, m.retention, m.retentionUsed, m.info, m.redriveIgnored, m.omitted, m.unknown} {
 		out <- d
 	}
 	m.traffic.Describe(out)
@@ -143,7 +146,8 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 	unknown := 0
 	for _, q := range queues[:exported] {
 		gauge(m.info, 1, q.Name, strconv.FormatBool(q.FIFO), strconv.FormatBool(deadLetters[q.Name]))
-		gauge(m.retention, float64(m.broker.Catalog.KnownRetention(q)), q.Name)
+		retention := m.broker.Catalog.KnownRetention(q)
+		gauge(m.retention, float64(retention), q.Name)
 		if m.broker.RedriveObstacleOf(q) != broker.NoObstacle {
 			gauge(m.redriveIgnored, 1, q.Name)
 		}
@@ -156,7 +160,13 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 		gauge(m.messages, float64(d.Visible), q.Name, "visible")
 		gauge(m.messages, float64(d.InFlight), q.Name, "in_flight")
 		gauge(m.messages, float64(d.Delayed), q.Name, "delayed")
-		gauge(m.age, d.Age(m.broker.Clock.Server().Add(-time.Since(at))).Seconds(), q.Name)
+
+		counted := m.broker.Clock.Server().Add(-time.Since(at))
+		age := d.Age(counted).Seconds()
+		gauge(m.age, age, q.Name)
+		if used := max(0, q.PeriodUsed(counted, age, retention)); used < age {
+			gauge(m.retentionUsed, used, q.Name)
+		}
 	}
 	gauge(m.omitted, float64(len(queues)-exported))
 	gauge(m.unknown, float64(unknown))

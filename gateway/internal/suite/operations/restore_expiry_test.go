@@ -93,6 +93,45 @@ func TestFirstReceiveCountsFromTheRestore(t *testing.T) {
 	})
 }
 
+func TestClockBehindABackupStopsTheFirstStart(t *testing.T) {
+	runRestorableWithClock(t, func(t *testing.T, r *restorable, _ *testfault.Clock) {
+		r.createShortLived("q")
+		testcheck.Sleep(time.Hour)
+		r.send("q", "a")
+		disk := r.unpack(r.backUp())
+
+		slow := new(testfault.Clock)
+		slow.Set(-30 * time.Minute)
+		_, err := topicd.New(topicd.Options{FS: disk, DataDir: "data", Clock: slow})
+		if err == nil || !strings.Contains(err.Error(), "behind the backup") {
+			t.Fatalf("starting with a slow clock: %v", err)
+		}
+
+		r.restartOn(disk, time.Hour)
+		r.WantDrained("q", "a")
+	})
+}
+
+func TestMetricsCountFromTheRestore(t *testing.T) {
+	runRestorable(t, func(t *testing.T, r *restorable) {
+		r.createShortLived("saved")
+		r.send("saved", "a")
+		r.restore(r.backUp(), time.Hour)
+		r.createShortLived("new")
+		r.send("new", "b")
+		testcheck.Sleep(time.Minute)
+
+		values := teststack.NewScraper(t, r.Stack, teststack.AllQueues()).Refreshed()
+		age := values["oldest_message_age_seconds saved"]
+		if used := values["retention_used_seconds saved"]; age < 3600 || used < 60 || used > 70 {
+			t.Errorf("a restored message of %.0f s has used %.0f s of its period, want a minute", age, used)
+		}
+		if used, found := values["retention_used_seconds new"]; found {
+			t.Errorf("a queue without restored messages has the series, with %.0f s", used)
+		}
+	})
+}
+
 func TestConsoleCountsFromTheRestore(t *testing.T) {
 	runRestorable(t, func(t *testing.T, r *restorable) {
 		r.createShortLived("q")
