@@ -31,7 +31,7 @@ func (s *Server) mustConfine(ctx context.Context, c *request.Call, source *broke
 		return true
 	case !s.guard.MayDenySends(c.Auth()):
 		return false
-	case s.opts.Policies != auth.ModeDeny || t.Cursor == "":
+	case s.opts.Policies == auth.ModeEnforce || t.Cursor == "":
 		return true
 	}
 

@@ -64,7 +64,7 @@ func checkAccount(cfg config.Config, stored *catalog.Catalog) error {
 	options := reviewOptions(cfg)
 	options.Catalog = stored
 	if err := declare.CheckAccount(options, queues, cfg.SNSTopics); err != nil {
-		const remedy = "restore --account, or change it by starting once with --auth-policies audit, and correct the policies before you enforce them again"
+		const remedy = "restore --account, or change it by starting once with --auth-policies off, and correct the policies before you enforce them again"
 		return &catalog.SettingsError{Setting: "account", Value: cfg.Account, Err: fmt.Errorf("%w; %s", err, remedy)}
 	}
 	return nil

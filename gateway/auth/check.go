@@ -64,25 +64,22 @@ func (g *Guard) check(c *Request, d demand) error {
 		return err
 	}
 
-	allowed := key == coversAll
-	if g.evaluatesAllows(c) || (allowed && g.applies(c)) {
-		v, err := g.decideCached(c, &d, key)
-		if err == nil && v.allowed != allowed {
+	v := verdict{allowed: key == coversAll}
+	if g.appliesAllows(c) || (v.allowed && g.applies(c)) {
+		byKey := v
+		if v, err = g.decideCached(c, &d, key); err != nil {
+			return err
+		}
+		if v.allowed != byKey.allowed {
 			g.report("request", v)
 		}
-		if g.opts.enforcesPolicies() {
-			if err != nil {
-				return err
-			}
-			allowed = v.allowed
-			if !allowed {
-				c.PolicyDenial = cmp.Or(c.PolicyDenial, v.reason)
-			}
-		}
 	}
-	if allowed {
+	g.previewRequest(c, &d, key, v)
+
+	if v.allowed {
 		return nil
 	}
+	c.PolicyDenial = cmp.Or(c.PolicyDenial, v.reason)
 	return g.denial(c, d, key)
 }
 

@@ -19,6 +19,14 @@ type verdict struct {
 	reason  string // "" if the request is allowed without the help of a policy
 }
 
+// effect returns the verdict as the log and the metrics name it.
+func (v verdict) effect() string {
+	if v.allowed {
+		return "allow"
+	}
+	return "deny"
+}
+
 // decideCached decides whether the policies and the caller's access key together grant the permission d. It caches
 // positive decisions, so that a busy queue's policy is evaluated once a second.
 func (g *Guard) decideCached(c *Request, d *demand, covered coverage) (verdict, error) {

@@ -35,8 +35,8 @@
 //  5. A write is denied unless the key or an Allow also covers the others on the YDB topic, which get the message too.
 //  6. Otherwise it is allowed.
 //
-// The mode, Options.Policies, says which statements count: none in "off" and "audit", each Deny in "deny", and all
-// in "enforce". The mode "audit" reports what "enforce" would decide differently.
+// The mode, Options.Policies, says which statements count: none in "off", each Deny in "deny", and all in "enforce".
+// The mode "audit" decides as "deny" does, and reports what "enforce" would decide differently (preview.go).
 //
 // An SNS delivery has no access key. [Guard.Delivery] applies rules 2 and 3 to it, and in "enforce" rule 4.
 //

@@ -34,6 +34,7 @@ type Guard struct {
 	callers     atomic.Pointer[Callers] // nil without authentication
 	decisions   *prometheus.CounterVec
 	logged      repeats.Line
+	preview     *Guard // nil except in the mode "audit"; see preview.go
 
 	mu      sync.RWMutex
 	granted map[grantKey]verdict // caches recently allowed requests
@@ -49,32 +50,52 @@ type grantKey struct {
 // NewGuard returns a Guard that has no access keys yet; see SetKeys. waitContext returns the context that bounds a wait
 // for the catalog.
 func NewGuard(o Options, waitContext func() context.Context) *Guard {
-	o = o.withDefaults()
-	g := &Guard{
-		opts: &o, names: broker.Names{Region: o.Region, Account: o.Account}, waitContext: waitContext,
-		Policies: NewPolicies(o), granted: map[grantKey]verdict{},
-	}
+	g := newGuard(NewPolicies(o), waitContext)
 	g.Policies.callers = g.Callers
 	g.decisions = promauto.With(o.Registerer).NewCounterVec(prometheus.CounterOpts{
 		Name: "sqsgate_policy_decisions_total",
 		Help: "Decisions of policies, by kind: request, or delivery for SNS. The effect is deny, or allow if a policy allows more than the access key's rights. " +
-			"The mode is the value of --auth-policies; in the mode audit, a decision is counted but not applied. See docs/policies.md#enforce-policies.",
+			"The mode is the value of --auth-policies. With audit, the applied decisions have the mode deny, and those that enforce would change have the mode audit. " +
+			"See docs/policies.md#enforce-policies.",
 	}, []string{"mode", "kind", "effect"})
-	if o.Policies != ModeOff { // export the counters at zero, so that an alert sees their first increase
-		g.decisions.WithLabelValues(o.Policies, "request", "allow")
-		g.decisions.WithLabelValues(o.Policies, "request", "deny")
-		g.decisions.WithLabelValues(o.Policies, "delivery", "deny")
+
+	if g.opts.enforcesPolicies() {
+		g.exportZeros(g.opts.Policies)
+	}
+	if g.Policies.preview != nil {
+		g.preview = newGuard(g.Policies.preview, waitContext)
+		g.exportZeros(ModeAudit)
 	}
 	return g
 }
 
-// applies reports whether policies are evaluated for a call.
-func (g *Guard) applies(c *Request) bool {
-	return g.opts.Policies != ModeOff && !c.principal().isPrivileged()
+func newGuard(p *Policies, waitContext func() context.Context) *Guard {
+	return &Guard{
+		Policies: p, opts: p.opts, names: broker.Names{Region: p.opts.Region, Account: p.opts.Account},
+		waitContext: waitContext, granted: map[grantKey]verdict{},
+	}
 }
 
-// evaluatesAllows reports whether policies are evaluated even for a call that the access key does not allow.
-func (g *Guard) evaluatesAllows(c *Request) bool { return g.applies(c) && g.opts.Policies != ModeDeny }
+// exportZeros exports the counters of a mode, so that an alert sees their first increase.
+func (g *Guard) exportZeros(mode string) {
+	g.decisions.WithLabelValues(mode, "request", "allow")
+	g.decisions.WithLabelValues(mode, "request", "deny")
+	g.decisions.WithLabelValues(mode, "delivery", "deny")
+}
+
+// applies reports whether policies are evaluated for a call.
+func (g *Guard) applies(c *Request) bool {
+	return g.opts.enforcesPolicies() && !c.principal().isPrivileged()
+}
+
+// appliesAllows reports whether a policy can allow a call that the access key does not allow.
+func (g *Guard) appliesAllows(c *Request) bool { return g.applies(c) && g.opts.Policies == ModeEnforce }
+
+// evaluatesAllows reports whether policies are evaluated, if only for the preview, for a call that the access key does
+// not allow.
+func (g *Guard) evaluatesAllows(c *Request) bool {
+	return g.appliesAllows(c) || (g.applies(c) && g.preview != nil)
+}
 
 // MayDenySends reports whether an enforced policy may keep the caller from sending to some queue.
 func (g *Guard) MayDenySends(c *Request) bool {
@@ -82,7 +103,7 @@ func (g *Guard) MayDenySends(c *Request) bool {
 		return true
 	}
 	if !g.applies(c) || g.opts.Policies != ModeDeny {
-		return g.applies(c) && g.opts.enforcesPolicies()
+		return g.applies(c)
 	}
 
 	queues := g.opts.Catalog.Entries("", "", math.MaxInt)
@@ -116,42 +137,41 @@ func (g *Guard) Delivery(topicARN string, q *catalog.Queue) fanout.Access {
 	if g.opts.Policies == ModeOff {
 		return fanout.Access{}
 	}
-	covered := coversNothing
-	if g.opts.Policies == ModeDeny {
-		covered = coversAll
-	}
-	v := g.decide(&policy.Request{
-		Action: "sqs:SendMessage", Service: "sns.amazonaws.com", SourceARN: topicARN,
-		Account: g.opts.Account, Region: g.opts.Region, Time: g.opts.Now(), Secure: true,
-	}, q, covered, oneResource)
-	if v.allowed {
+
+	v := g.decideDelivery(topicARN, q)
+	switch {
+	case v.allowed && g.preview != nil:
+		return g.previewDelivery(topicARN, q)
+	case v.allowed:
 		// Enforced makes each batch wait for the catalog, which must not slow down queues that merely could get a Deny.
 		return fanout.Access{Enforced: g.opts.Policies == ModeEnforce}
 	}
+
 	queue := q.Name
-	return fanout.Access{Enforced: g.opts.enforcesPolicies(), Denial: errors.New(v.reason), Report: func() {
-		if g.report("delivery", v) && g.opts.enforcesPolicies() {
+	return fanout.Access{Enforced: true, Denial: errors.New(v.reason), Report: func() {
+		if g.report("delivery", v) {
 			g.opts.Audit.Record(audit.Event{Action: "SendMessage", Outcome: audit.Denied, Resource: queue, Principal: topicARN, Policy: v.reason})
 		}
 	}}
 }
 
-// report counts a decision that a policy has changed, or would change if it were enforced. It also logs a warning,
-// unless the decision is an enforced Allow or was logged recently.
-func (g *Guard) report(kind string, v verdict) (logged bool) {
-	effect := "deny"
-	if v.allowed {
-		effect = "allow"
+func (g *Guard) decideDelivery(topicARN string, q *catalog.Queue) verdict {
+	covered := coversNothing
+	if g.opts.Policies == ModeDeny {
+		covered = coversAll
 	}
-	g.decisions.WithLabelValues(g.opts.Policies, kind, effect).Inc()
-	if (v.allowed && g.opts.enforcesPolicies()) || !g.logged.ShouldLog(errors.New(v.reason)) {
+	return g.decide(&policy.Request{
+		Action: "sqs:SendMessage", Service: "sns.amazonaws.com", SourceARN: topicARN,
+		Account: g.opts.Account, Region: g.opts.Region, Time: g.opts.Now(), Secure: true,
+	}, q, covered, oneResource)
+}
+
+// report counts a decision that a policy has changed. It logs a denial, unless that was logged recently.
+func (g *Guard) report(kind string, v verdict) (logged bool) {
+	g.decisions.WithLabelValues(g.opts.Policies, kind, v.effect()).Inc()
+	if v.allowed || !g.logged.ShouldLog(errors.New(v.reason)) {
 		return false
 	}
-	log := g.opts.Logger.With(slog.String("kind", kind), slog.String("effect", effect), slog.String("reason", v.reason))
-	if g.opts.enforcesPolicies() {
-		log.Warn("policy denies access")
-	} else {
-		log.Warn("policy would change the decision if it were enforced")
-	}
+	g.opts.Logger.Warn("policy denies access", slog.String("kind", kind), slog.String("effect", v.effect()), slog.String("reason", v.reason))
 	return true
 }

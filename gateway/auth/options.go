@@ -60,8 +60,11 @@ func (o Options) withDefaults() Options {
 }
 
 // enforcesPolicies reports whether policies can change the outcome of a request.
-func (o *Options) enforcesPolicies() bool {
-	return o.Policies == ModeDeny || o.Policies == ModeEnforce
+func (o *Options) enforcesPolicies() bool { return o.Policies != ModeOff }
+
+func (o Options) inMode(mode string) Options {
+	o.Policies = mode
+	return o
 }
 
 func (o Options) names() broker.Names {

@@ -17,7 +17,7 @@ import (
 
 // Policies checks the policies of queues and SNS topics when they are set, and compiles the stored ones.
 type Policies struct {
-	opts        *Options
+	opts        *Options // Its mode is never "audit".
 	names       broker.Names
 	constants   policy.Constants
 	subscribers topics.Subscribers
@@ -29,6 +29,7 @@ type Policies struct {
 	warnedOfPrincipals repeats.Line
 	// callers returns the current access keys, or nil without authentication. Only a Guard sets it.
 	callers func() *Callers
+	preview *Policies // nil except in the mode "audit"; see preview.go
 
 	mu       sync.RWMutex
 	compiled map[string]compiledPolicy // by the name of the catalog entry
@@ -42,6 +43,12 @@ type compiledPolicy struct {
 
 // NewPolicies returns the Policies of a server with the options o.
 func NewPolicies(o Options) *Policies {
+	if o.Policies == ModeAudit {
+		p := NewPolicies(o.inMode(ModeDeny))
+		p.preview = NewPolicies(o.inMode(ModeEnforce))
+		return p
+	}
+
 	o = o.withDefaults()
 	constants, _ := policy.ParseConstants(o.ConditionKeys) // The caller has checked the keys
 	return &Policies{opts: &o, names: o.names(), constants: constants, subscribers: topics.SubscribersIn(o.Catalog), compiled: map[string]compiledPolicy{}}

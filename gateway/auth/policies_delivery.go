@@ -15,6 +15,7 @@ func (p *Policies) DeliveryDenial(topic, queue string, find func(name string) (c
 		return ""
 	}
 
+	p = p.previewed()
 	queue = p.CanonicalName(queue)
 	q, known := find(queue)
 	if !known {

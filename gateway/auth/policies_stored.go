@@ -34,7 +34,7 @@ func (p *Policies) warnOfStored(all []catalog.Queue) {
 			continue
 		}
 		service, arn := p.resourceOf(&all[i])
-		compiled, _ := p.compile(service, text) // An invalid policy can still be evaluated.
+		compiled, _ := p.previewed().compile(service, text) // An invalid policy can still be evaluated.
 		p.warnOfUnknownPrincipals(arn, compiled)
 
 		statements := p.unmatchable(arn, compiled)

@@ -49,7 +49,7 @@ func (g *Guard) authorizeAsSeen(c *Request, name string) error {
 	}
 
 	c.unseen = ""
-	if g.opts.Policies == ModeDeny && g.applies(c) {
+	if g.applies(c) && !g.evaluatesAllows(c) {
 		if _, known := g.opts.Catalog.Cached(name); !known {
 			c.unseen = name
 		}

@@ -53,7 +53,7 @@ func TestPolicyModes(t *testing.T) {
 		delivered                []string
 	}{
 		"off":     {"200", "403", "Deny that is not enforced", nil, []string{"1", "2"}},
-		"audit":   {"200", "403", `statement \"no-shop\" in the policy of`, []string{"audit request allow 1", "audit delivery deny 2", "audit request deny 2"}, []string{"1", "2"}},
+		"audit":   {"403 explicit deny", "403", "policy would change the decision", []string{"audit request allow 1", "audit delivery deny 2", "deny request deny 2"}, []string{"1", "2"}},
 		"deny":    {"403 explicit deny", "403", `statement \"no-shop\" in the policy of`, []string{"deny request deny 2"}, []string{"1", "2"}},
 		"enforce": {"403 explicit deny", "200", `statement \"no-shop\" in the policy of`, []string{"enforce request allow 1", "enforce delivery deny 2", "enforce request deny 2"}, nil},
 	} {
@@ -90,6 +90,7 @@ func TestPolicyModes(t *testing.T) {
 // With policies, a key's actions are checked together with the resource. No action may miss that check.
 func TestPoliciesCoverEveryAction(t *testing.T) {
 	t.Parallel()
+	checkEveryAction(t, "audit")
 	checkEveryAction(t, "deny")
 	checkEveryAction(t, "enforce")
 }

@@ -253,7 +253,7 @@ func TestOnlyADenyOfTheRecordedAccountPreventsItsChange(t *testing.T) {
 				check := func(queue, topic teststack.Attributes, want string) {
 					t.Helper()
 					err := declare.CheckAccount(options, []declare.Queue{{Name: "shop", Attributes: queue}}, []declared.Topic{{Name: "news", Attributes: topic}})
-					fails := names && (mode == "deny" || mode == "enforce") && want != ""
+					fails := names && mode != "off" && want != ""
 					if (err != nil) != fails || (fails && !strings.Contains(err.Error(), want)) {
 						t.Errorf("%s, %s: got %v, want the error %q: %t", mode, statement, err, want, fails)
 					}

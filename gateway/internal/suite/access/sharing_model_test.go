@@ -73,11 +73,12 @@ type route struct {
 }
 
 type sharingModel struct {
-	enforced bool
-	source   string // the queue whose redrive policy is being judged
-	queues   map[string]*resource
-	topics   map[string]*resource
-	routes   map[string]route // by a name that starts with that of the owning resource
+	appliesDenies, appliesAllows bool
+
+	source string // the queue whose redrive policy is being judged
+	queues map[string]*resource
+	topics map[string]*resource
+	routes map[string]route // by a name that starts with that of the owning resource
 }
 
 // queue returns a queue, which has no policy if it does not exist.
@@ -104,7 +105,8 @@ func (m *sharingModel) isShared(r *resource) bool {
 }
 
 func (m *sharingModel) states(r *resource, deny bool, a *actor, p power) bool {
-	return m.enforced && slices.ContainsFunc(r.policy, func(c clause) bool {
+	applied := m.appliesAllows || (deny && m.appliesDenies)
+	return applied && slices.ContainsFunc(r.policy, func(c clause) bool {
 		if c.source != "" && (c.source == m.source) == deny {
 			return false
 		}
@@ -179,16 +181,18 @@ func (m *sharingModel) mayRedrive(a *actor, q, target *resource) bool {
 // that has the rights itself, because the delivery is checked too.
 func (m *sharingModel) mayAskDelivery(a *actor, queue string) bool {
 	withoutPolicies := *m
-	withoutPolicies.enforced = false
+	withoutPolicies.appliesDenies = false
+	withoutPolicies.appliesAllows = false
 	return withoutPolicies.mayKeepWriting(a, m.queue(queue)) || m.mayKeepWriting(a, m.queue(queue))
 }
 
 // permits reports whether a message may take a route now. The Allow of an SNS delivery stands for the whole YDB topic,
 // because only its administrator can set one. Of the other queues, only the path can deny it.
 func (m *sharingModel) permits(r route) bool {
-	if r.target == "" || !m.enforced {
+	if r.target == "" {
 		return true
 	}
 	q := m.queue(r.target)
-	return m.granted(deliverer, writing, q) && !m.states(q, true, deliverer, writing) && !m.states(m.queue(q.path), true, deliverer, writing)
+	granted := !m.appliesAllows || m.granted(deliverer, writing, q)
+	return granted && !m.states(q, true, deliverer, writing) && !m.states(m.queue(q.path), true, deliverer, writing)
 }

@@ -101,8 +101,11 @@ type subscribed struct {
 func runSharing(t *testing.T, seed uint64, hits *testfault.Hits) {
 	mode := []string{"enforce", "off", "enforce", "enforce", "audit", "enforce"}[seed%6]
 	w := &sharingRun{
-		sharingModel: sharingModel{enforced: mode == "enforce", queues: map[string]*resource{}, topics: map[string]*resource{}, routes: map[string]route{}},
-		random:       rand.New(rand.NewPCG(seed, 0)), hits: hits,
+		sharingModel: sharingModel{
+			appliesDenies: mode != "off", appliesAllows: mode == "enforce",
+			queues: map[string]*resource{}, topics: map[string]*resource{}, routes: map[string]route{},
+		},
+		random: rand.New(rand.NewPCG(seed, 0)), hits: hits,
 		contents: map[string][]string{}, written: map[string]string{},
 	}
 	t.Cleanup(func() {
