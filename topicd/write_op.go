@@ -21,7 +21,7 @@ type openOp struct {
 
 func (*openOp) Size() int { return 0 }
 
-func (o *openOp) Room() store.Room { return o.s.topic.room() }
+func (o *openOp) Room() store.Room { return o.s.room() }
 
 func (o *openOp) Apply(batch *store.Batch) {
 	topic := o.s.topic
@@ -129,7 +129,7 @@ type writeOp struct {
 
 func (o *writeOp) Size() int { return o.size }
 
-func (o *writeOp) Room() store.Room { return o.s.topic.room() }
+func (o *writeOp) Room() store.Room { return o.s.room() }
 
 func (o *writeOp) Apply(batch *store.Batch) {
 	topic := o.s.topic

@@ -51,6 +51,7 @@ type writeSession struct {
 	metaBytes int // size of meta
 	flow      *ingress.Gate
 	direct    direct // nil: the client is in another process
+	borrows   bool   // its writes may use a part of the reserve; see reserveHeader
 
 	ending chan struct{} // closed by end
 	wake   chan struct{} // holds a token when the outbox may have responses

@@ -96,7 +96,11 @@ func (s *Store) commitRound(ops []Op, room Room) bool {
 	current := round{start: time.Now(), ops: make([]Op, 0, len(ops))}
 	b := Batch{b: s.db.NewBatch(), busy: &s.busy}
 	for _, op := range ops {
-		if err := roomError(op.Room(), room); err != nil {
+		err := roomError(op.Room(), room)
+		if err == nil {
+			err = s.checkLoan(op, &b, room)
+		}
+		if err != nil {
 			op.Done(err)
 			continue
 		}
@@ -117,6 +121,7 @@ func (s *Store) commitRound(ops []Op, room Room) bool {
 			break
 		}
 		s.metrics.batchBytes.Observe(float64(b.b.Len()))
+		s.unflushed.Add(int64(b.b.Len()))
 		if s.inMemory() {
 			err = s.db.Apply(b.b, pebble.NoSync)
 			break

@@ -29,6 +29,13 @@ func (m *memoryFS) Remove(name string) error {
 	return m.MemFS.Remove(name)
 }
 
+// forgetUsage makes the next GetDiskUsage count the files again.
+func (m *memoryFS) forgetUsage() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.measured = time.Time{}
+}
+
 // GetDiskUsage counts the files in dir, which is the only directory with files of its own.
 func (m *memoryFS) GetDiskUsage(dir string) (vfs.DiskUsage, error) {
 	m.mu.Lock()

@@ -142,6 +142,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 			DataCorruption: func(info pebble.DataCorruptionInfo) {
 				s.fail(&corruptError{File: info.Path, Err: info.Details})
 			},
+			FlushEnd:             s.endFlush,
 			BlobFileRewriteBegin: s.beginRewrite,
 			BlobFileRewriteEnd:   s.endRewrite,
 		},

@@ -3,6 +3,8 @@ package store
 import (
 	"errors"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2"
 )
 
 const (
@@ -32,7 +34,23 @@ func (s *Store) Usage() Usage {
 		// error.
 		usage.AvailBytes = unknownFree
 	}
-	return Usage{Size: int64(usage.TotalBytes), Free: int64(min(usage.AvailBytes, unknownFree)), MinFree: s.opts.MinFreeBytes}
+	free := int64(min(usage.AvailBytes, unknownFree))
+	if s.inMemory() {
+		free = max(0, free-s.unflushed.Load()) // No log holds that data, and its flush must not take the reserve.
+	}
+	return Usage{Size: int64(usage.TotalBytes), Free: free, MinFree: s.opts.MinFreeBytes}
+}
+
+// endFlush records that data has left the memtables. Pebble calls it with its lock held.
+func (s *Store) endFlush(info pebble.FlushInfo) {
+	if memory, ok := s.opts.FS.(*memoryFS); ok {
+		memory.forgetUsage()
+	}
+
+	// A memtable is larger than its batches. Cutting the excess off keeps the error from adding up.
+	if left := s.unflushed.Add(-int64(info.InputBytes)); left < 0 {
+		s.unflushed.Add(-left)
+	}
 }
 
 // shortfall returns how many bytes should be freed. Freeing starts at one headroom above MinFree, so that writes
