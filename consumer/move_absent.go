@@ -89,7 +89,9 @@ func (m *queueSink) stopWrites(ctx context.Context, topic string, partitions []y
 	ctx, cancel := partition.WithTimeout(ctx, moveTimeout*time.Duration(1+len(partitions)))
 	defer cancel()
 	if slices.Max(slices.Collect(maps.Keys(numbers))) >= firstLaneMove {
-		return m.opts.Writers.Lanes(topic, m.writers.producer).Fence(ctx)
+		lanes := m.opts.Writers.Lanes(topic, m.writers.producer)
+		lanes.FailWhenDiskFull()
+		return lanes.Fence(ctx)
 	}
 	for _, p := range partitions {
 		if !p.Active {

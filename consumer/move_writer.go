@@ -55,6 +55,7 @@ type mover struct {
 	begun uint64
 	// lastCheck is the latest check of the dead-letter queue. Only the event loop uses this field.
 	lastCheck *targetCheck
+	refusals  refusals
 
 	mu       sync.Mutex
 	queue    []move
@@ -109,7 +110,8 @@ func (m *mover) awaitRecord(ctx context.Context, sequence uint64) bool {
 func (m *mover) run(ctx context.Context) {
 	retries := retry.Loop{Log: m.log, Message: "failed to move messages; retrying"}
 	for {
-		batch, size := m.next()
+		attempt, maxBytes := m.nextAttempt(ctx)
+		batch, size := m.next(maxBytes)
 		if len(batch) == 0 {
 			if !m.awaitMoves(ctx) && m.idle() {
 				return
@@ -118,13 +120,14 @@ func (m *mover) run(ctx context.Context) {
 		}
 
 		// The batch stays in the queue until it is finished, so a retry uses the same sequence numbers.
-		done, rejected, err := m.move(ctx, batch, size)
+		done, rejected, err := m.move(attempt, batch, size)
 		if ctx.Err() != nil {
 			m.sink.close()
 			return // the next loop resumes the moves
 		}
 		if err != nil {
 			m.sink.suspend()
+			m.noteFailure(err)
 			if !retries.Failed(ctx, err, nil) {
 				m.sink.close()
 				return
@@ -159,15 +162,15 @@ func (m *mover) run(ctx context.Context) {
 	}
 }
 
-// next returns the next batch of moves and its approximate size in bytes.
-func (m *mover) next() (batch []move, size int64) {
+// next returns the next batch of moves and its approximate size in bytes. Only a single message can exceed maxBytes.
+func (m *mover) next(maxBytes int64) (batch []move, size int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n, rereads := 0, 0
 	for n < min(len(m.queue), moveBatch) && rereads < moveRereads {
 		body, cached := m.bodies.Get(m.queue[n].offset)
 		bytes := max(m.queue[n].size, int64(len(body.Data)))
-		if n > 0 && size+bytes > moveBatchBytes {
+		if n > 0 && size+bytes > maxBytes {
 			break
 		}
 		size += bytes
