@@ -1,49 +1,55 @@
 package codec
 
-// Decode converts any topic record to an SQS message. Receives, searches and SNS topics all see records through it.
+// Decode converts any topic record to the SQS message that a receiver gets.
 //
 // A Raw body of valid SQS characters is returned as text. Any other body is returned as
-// base64 of the stored bytes, and BodyEncoding names their format. The writer's own metadata
-// items become attributes, unless OmitHeaders is set. Invalid metadata items
+// base64 of the stored bytes, and BodyEncoding names their format. The writer's [Headers]
+// become attributes, unless OmitHeaders is set. Invalid metadata items
 // are skipped; problems counts them, plus one for a corrupt envelope. GroupID is the
 // record's own group; [Header.Group] adds the fallback to the producer ID. The result may
 // alias r.Data and r.Metadata.
 func (e Encodings) Decode(r Record) (m Message, problems int) {
-	m, problems = e.decodeWithoutHeaders(r)
-	if !e.OmitHeaders {
-		m.Attributes = appendHeaders(m.Attributes, r.Metadata)
-	}
+	m, headers, problems := e.DecodeApart(r)
+	m.Attributes, _ = headers.Merge(m.Attributes)
 	return m, problems
 }
 
-func (e Encodings) decodeWithoutHeaders(r Record) (m Message, problems int) {
-	m.DelaySeconds = -1
-	for i := range r.Metadata {
-		if !m.parseItem(&r.Metadata[i]) {
+// DecodeApart is like [Encodings.Decode], but keeps the headers apart from the message's regular attributes.
+func (e Encodings) DecodeApart(r Record) (m Message, headers Headers, problems int) {
+	content := envelope{body: r.Data}
+	opened := false
+	if r.Codec == Envelope {
+		if inner, err := open(r.Data); err == nil {
+			content = inner
+			opened = true
+		} else {
 			problems++
 		}
 	}
-	body := r.Data
-	switch r.Codec {
-	case 0, Raw:
-	case Envelope:
-		attributes, inner, err := open(r.Data)
-		if err != nil {
-			m.Body, m.BodyEncoding = base64Body(r.Data), e.Name(Envelope)
-			return m, problems + 1
+
+	m.DelaySeconds = -1
+	items := content.allItems(r.Metadata)
+	for i := range items {
+		if !m.parseItem(&items[i]) {
+			problems++
 		}
-		m.Attributes = attributes
-		body = inner
-	default:
+	}
+	if opened {
+		m.Attributes = content.attributes
+	}
+	if !e.OmitHeaders {
+		headers = headersOf(items)
+	}
+
+	switch {
+	case r.Codec != 0 && r.Codec != Raw && !opened:
 		m.Body, m.BodyEncoding = base64Body(r.Data), e.Name(r.Codec)
-		return m, problems
+	case ValidBody(content.body):
+		m.Body = content.body
+	default:
+		m.Body, m.BodyEncoding = base64Body(content.body), encodingBase64
 	}
-	if ValidBody(body) {
-		m.Body = body
-	} else {
-		m.Body, m.BodyEncoding = base64Body(body), encodingBase64
-	}
-	return m, problems
+	return m, headers, problems
 }
 
 // parseItem parses one metadata item into m and reports whether it is valid. Unknown keys are

@@ -169,11 +169,11 @@ func (d *Decoder) decompress(stored []byte, encoding string) ([]byte, error) {
 	case custom != nil:
 		return d.readCustom(custom, stored)
 	case encoding == encodingEnvelope:
-		_, inner, err := open(stored)
-		if len(inner) > d.limit {
+		e, err := open(stored)
+		if len(e.body) > d.limit {
 			return nil, ErrTooLarge
 		}
-		return inner, err
+		return e.body, err
 	case len(stored) == 0: // Some compressors write nothing for an empty message.
 		return []byte{}, nil
 	}

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
 func FuzzAttributes(f *testing.F) {
@@ -36,17 +37,18 @@ func FuzzAttributes(f *testing.F) {
 
 func FuzzEnvelope(f *testing.F) {
 	m := full()
-	f.Add(seal(m.Attributes, m.Body))
+	f.Add(envelope{attributes: m.Attributes, body: m.Body}.seal())
+	f.Add(envelope{items: []Item{{"a", []byte("1")}, {"a:b", nil}, {"a", []byte("2")}}}.seal())
 	f.Add([]byte{0})
 	f.Add(bytes.Repeat([]byte{0xff}, 10))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		attributes, body, err := open(data)
+		e, err := open(data)
 		if err != nil {
 			return
 		}
-		_, again, err := open(seal(attributes, body))
-		if err != nil || !bytes.Equal(again, body) {
-			t.Fatalf("body %q came back as %q, %v", body, again, err)
+		again, err := open(e.seal())
+		if diff := cmp.Diff(e, again, cmp.AllowUnexported(e), cmpopts.EquateEmpty()); err != nil || diff != "" {
+			t.Fatalf("sealing has changed the content: %v\n%s", err, diff)
 		}
 	})
 }

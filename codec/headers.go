@@ -5,43 +5,67 @@ import (
 	"strings"
 )
 
-// MaxSentAttributes is SQS's limit on the number of attributes in a message.
+// MaxSentAttributes is SQS's limit on the number of attributes that a client sends with a message.
 const MaxSentAttributes = 10
 
-// reservedPrefix begins the metadata keys of YDB and sqsgate, except for keyDeduplication.
-const reservedPrefix = "__"
+// Headers are the metadata items that a Topic API writer has set for its own use, in their stored order. A key can
+// repeat.
+type Headers []Item
 
-// appendHeaders adds a Topic API writer's own metadata items, its headers, to the attributes of a message. It adds
-// only attributes that SendMessage would accept, but ignores the body's size, which must not hide a header from a
-// filter. It takes the headers in order of key, because some SDKs write them in a random order. The values alias those
-// of the items.
-func appendHeaders(attributes []Attribute, metadata []Item) []Attribute {
-	var headers []Item
-	for _, item := range metadata {
-		if canBeAttribute(item) {
-			headers = append(headers, item)
-		}
-	}
-	slices.SortStableFunc(headers, func(a, b Item) int { return strings.Compare(a.Key, b.Key) })
-
-	for _, header := range headers {
-		if len(attributes) >= MaxSentAttributes {
-			break
-		}
-		if slices.ContainsFunc(attributes, func(a Attribute) bool { return a.Name == header.Key }) {
+func headersOf(items []Item) Headers {
+	var headers Headers
+	for i, item := range items {
+		if isReserved(item.Key) {
 			continue
 		}
-
-		dataType := "Binary"
-		if ValidBody(header.Value) {
-			dataType = "String"
+		if headers == nil {
+			headers = make(Headers, 0, len(items)-i)
 		}
-		attributes = append(attributes, Attribute{Name: header.Key, DataType: dataType, Value: header.Value})
+		headers = append(headers, item)
 	}
-	return attributes
+	return headers
 }
 
-func canBeAttribute(item Item) bool {
-	reserved := strings.HasPrefix(item.Key, reservedPrefix) || item.Key == keyDeduplication
-	return !reserved && len(item.Value) > 0 && CheckAttributeName(item.Key) == NameValid
+// Merge combines the headers with the regular attributes of their message. It returns the attributes that receivers get,
+// and those that filters and searches see. The latter also include the headers whose name or empty value SQS forbids.
+//
+// A regular attribute hides the headers of its name, and the last header of a name hides the earlier ones. Headers are
+// sorted by name, because some SDKs write them in a random order. The results share memory with the arguments, and with
+// each other.
+func (h Headers) Merge(regular []Attribute) (received, searched []Attribute) {
+	if len(h) == 0 {
+		return regular, regular
+	}
+
+	received = append(make([]Attribute, 0, len(regular)+len(h)), regular...)
+	var forbidden []Attribute
+	for _, header := range h.latest() {
+		switch {
+		case attributeIndex(regular, header.Key) >= 0:
+		case len(header.Value) > 0 && CheckAttributeName(header.Key) == NameValid:
+			received = append(received, header.attribute())
+		default:
+			forbidden = append(forbidden, header.attribute())
+		}
+	}
+	return slices.Clip(received), append(received, forbidden...)
+}
+
+// latest returns the last header of each name, sorted by name.
+func (h Headers) latest() Headers {
+	sorted := slices.Clone(h)
+	slices.Reverse(sorted)
+	slices.SortStableFunc(sorted, func(a, b Item) int { return strings.Compare(a.Key, b.Key) })
+	return slices.CompactFunc(sorted, func(a, b Item) bool { return a.Key == b.Key })
+}
+
+func (item Item) attribute() Attribute {
+	if ValidBody(item.Value) {
+		return Attribute{Name: item.Key, DataType: "String", Value: item.Value}
+	}
+	return Attribute{Name: item.Key, DataType: "Binary", Value: item.Value}
+}
+
+func attributeIndex(attributes []Attribute, name string) int {
+	return slices.IndexFunc(attributes, func(a Attribute) bool { return a.Name == name })
 }

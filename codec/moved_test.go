@@ -78,11 +78,6 @@ func TestMovedFits(t *testing.T) {
 	if len(m.Attributes) != 1 || !bytes.Equal(m.Attributes[0].Value, big.Value) || m.MessageID != "id" {
 		t.Errorf("got %d attributes, id %q", len(m.Attributes), m.MessageID)
 	}
-	// Another writer's metadata cannot go into an envelope, so the message moves without its provenance.
-	full := Record{Codec: Gzip, Data: []byte{1}, Metadata: []Item{{Key: "x", Value: make([]byte, 4095)}}}
-	if moved := Moved(full, past); metadataSize(moved.Metadata) > MaxMetadataBytes || !bytes.Equal(moved.Data, full.Data) {
-		t.Errorf("%d bytes of metadata", metadataSize(moved.Metadata))
-	}
 }
 
 func TestRedriven(t *testing.T) {

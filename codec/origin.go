@@ -16,8 +16,8 @@ type Origin struct {
 	Reason       string
 }
 
-// Undelivered returns r with o added to its metadata. Parts of the origin that do not fit into
-// MaxMetadataBytes are omitted.
+// Undelivered returns r with o added to its metadata. As with [Moved], an envelope makes room for it. If that is
+// impossible, the parts of the origin that do not fit are omitted.
 func Undelivered(r Record, o Origin) Record {
 	reason := strings.ToValidUTF8(o.Reason[:min(len(o.Reason), maxReasonBytes)], "")
 	r.Metadata = append(slices.Clip(r.Metadata),

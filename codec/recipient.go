@@ -30,11 +30,9 @@ func WithRecipient(r Record, to Recipient) Record {
 		Key:   keyRecipient,
 		Value: fmt.Appendf(nil, "%s %s %d %s %d", to.Topic, to.Consumer, to.SentMillis, to.ProducerPrefix, to.SeqNo),
 	}
-	if metadataSize(r.Metadata)+len(item.Key)+len(item.Value) > MaxMetadataBytes {
-		return r
+	if items := append(slices.Clip(r.Metadata), item); fits(items) {
+		r.Metadata = items
 	}
-
-	r.Metadata = append(slices.Clip(r.Metadata), item)
 	return r
 }
 

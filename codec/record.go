@@ -6,7 +6,7 @@ const (
 	Gzip int32 = 2
 	Lzop int32 = 3
 	Zstd int32 = 4
-	// Envelope marks a record whose data holds the attributes before the body,
+	// Envelope marks a record whose data holds attributes or headers before the body,
 	// because they do not fit into 4096 bytes of metadata. See envelope.go.
 	Envelope int32 = 10077
 )
@@ -14,6 +14,9 @@ const (
 // MaxMetadataBytes is YDB's limit for the keys and values of one message's
 // metadata, in bytes.
 const MaxMetadataBytes = 4096
+
+// maxMetadataItems is YDB's limit on the number of one message's metadata items.
+const maxMetadataItems = 1000
 
 // Item is one metadata item of a topic message.
 type Item struct {

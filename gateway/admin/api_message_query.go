@@ -41,7 +41,7 @@ func ParseMessageQuery(values url.Values, now time.Time) (MessageQuery, error) {
 	}
 	attributes := url.Values{}
 	for _, pair := range values["attribute"] {
-		if name, value, _ := strings.Cut(pair, "="); name != "" && value != "" {
+		if name, value, found := strings.Cut(pair, "="); found && name != "" {
 			attributes.Add(name, value)
 		} else if pair != "" {
 			p.err = badRequest("attribute is %s and must have the form NAME=VALUE", quoted(pair))

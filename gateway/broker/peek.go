@@ -23,7 +23,7 @@ import (
 const (
 	// peekPageBytes limits the message content in one page of search results. Even if JSON escaping makes a page six times
 	// as long, it fits in a response to another gateway. Any single message fits in a page, because of
-	// operator.MaxBodyLimit, peekAttributeBytes and peekMetadataBytes.
+	// operator.MaxBodyLimit, peekAttributeBytes, peekNameBytes and peekMetadataBytes.
 	peekPageBytes      = 4 << 20
 	peekAttributeBytes = 1 << 20
 	// peekDecodedBytes bounds a decompressed body. peekPageDecodedBytes ends a page once its bodies have
@@ -138,7 +138,8 @@ func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) 
 		Attributes:       []operator.MessageAttribute{},
 		Producer:         got.Record.ProducerID,
 	}
-	out.Metadata, out.MetadataOmitted = otherMetadata(got.Record.Metadata, m.Attributes, q.FIFO)
+	attributes := shownAttributes(m.Attributes)
+	out.Metadata, out.MetadataOmitted = otherMetadata(got.Record.Items(), attributes, q.FIFO)
 	switch origin := codec.OriginOf(got.Record); {
 	case origin != codec.Origin{}:
 		out.DeadLetterSubscription = origin.Subscription
@@ -151,7 +152,7 @@ func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) 
 		out.DeduplicationID = ShownDeduplicationID(m)
 	}
 	room := peekAttributeBytes
-	for _, a := range m.Attributes {
+	for _, a := range attributes {
 		truncated := len(a.Value) > room
 		a.Value = a.Value[:min(len(a.Value), room)]
 		room -= len(a.Value)
@@ -226,7 +227,7 @@ func clientBytes(m *operator.Message) int {
 	size := len(m.Body.Text) + len(m.Body.Binary) + len(m.ID) + len(m.Group) + len(m.DeduplicationID) +
 		len(m.SenderID) + len(m.TraceHeader) + len(m.DeadLetterSource) + len(m.DeadLetterSubscription) + len(m.DeadLetterReason)
 	for _, a := range m.Attributes {
-		size += len(a.Name) + len(a.Type) + len(a.Value)
+		size += len(a.Name) + len(a.Type) + len(a.Value) + itemOverhead
 	}
 
 	size += len(m.Producer)

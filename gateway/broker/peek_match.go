@@ -37,21 +37,33 @@ func (b *Broker) newMatcher(q *Queue, s *forward.Selection, decoder *codec.Decod
 }
 
 func (s *matcher) Match(at consumer.Position, r codec.Record) (ok bool, cost int) {
-	m, _ := s.broker.opts.Encodings.Decode(r) // A receive skips invalid metadata too.
+	m, headers, _ := s.broker.opts.Encodings.DecodeApart(r) // A receive skips invalid metadata too.
 	if s.id != "" && !strings.EqualFold(s.id, s.broker.messageID(s.queue, at, &m)) {
 		return false, 0
 	}
-	for name, values := range s.attributes {
-		matches := func(a codec.Attribute) bool { return a.Name == name && slices.Contains(values, shownValue(a)) }
-		if !slices.ContainsFunc(m.Attributes, matches) {
-			return false, 0
-		}
+	if !s.matchesAttributes(m.Attributes, headers) {
+		return false, 0
 	}
 	if len(s.contains) == 0 && s.policy == nil {
 		return true, 0
 	}
 	body, _, cost := plainBody(s.decoder, &m)
 	return bytes.Contains(body, s.contains) && s.policy.Selects(body), cost
+}
+
+func (s *matcher) matchesAttributes(regular []codec.Attribute, headers codec.Headers) bool {
+	if len(s.attributes) == 0 {
+		return true
+	}
+
+	_, searched := headers.Merge(regular)
+	for name, values := range s.attributes {
+		matches := func(a codec.Attribute) bool { return a.Name == name && slices.Contains(values, shownValue(a)) }
+		if !slices.ContainsFunc(searched, matches) {
+			return false
+		}
+	}
+	return true
 }
 
 func shownValue(a codec.Attribute) string {

@@ -3,7 +3,6 @@ package broker
 import (
 	"bytes"
 	"encoding/base64"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -16,15 +15,35 @@ const (
 	// extra bytes, so that the number of items is bounded too.
 	peekMetadataBytes = 64 << 10
 	itemOverhead      = 16
+	// peekNameBytes bounds the names of the attributes that are shown, in the same way. Only the headers of a Kafka
+	// record can exceed it.
+	peekNameBytes = 256 << 10
 )
+
+// shownAttributes returns the first attributes, as far as their names fit into peekNameBytes.
+func shownAttributes(attributes []codec.Attribute) []codec.Attribute {
+	room := peekNameBytes
+	for i, a := range attributes {
+		room -= len(a.Name) + itemOverhead
+		if room < 0 {
+			return attributes[:i]
+		}
+	}
+	return attributes
+}
 
 // otherMetadata returns a record's metadata items (like Kafka headers) that are not already shown as SQS fields. It
 // also returns how many it has omitted to stay within peekMetadataBytes.
 func otherMetadata(items []codec.Item, attributes []codec.Attribute, fifo bool) (shown []operator.MetadataItem, omitted int) {
+	values := make(map[string][]byte, len(attributes))
+	for _, a := range attributes {
+		values[a.Name] = a.Value
+	}
+
 	room := peekMetadataBytes
 	for _, item := range items {
-		isItem := func(a codec.Attribute) bool { return a.Name == item.Key && bytes.Equal(a.Value, item.Value) }
-		if slices.ContainsFunc(attributes, isItem) || shownElsewhere(item, fifo) {
+		value, isAttribute := values[item.Key]
+		if (isAttribute && bytes.Equal(value, item.Value)) || shownElsewhere(item, fifo) {
 			continue
 		}
 

@@ -18,7 +18,7 @@ const (
 
 // envelope returns the JSON notification with AWS's field order and spacing.
 func (s *Subscription) envelope(p *Publication, c *content) []byte {
-	body, attributes := c.text()
+	body, attributes := c.text(c.received)
 	endpoint := strings.TrimSuffix(cmp.Or(s.Endpoint, noEndpoint), "/")
 	b := make([]byte, 0, 640+len(body)+len(body)/8)
 	b = append(b, "{\n  \"Type\" : \"Notification\""...)

@@ -66,7 +66,7 @@ func (p *Publication) Decode(e codec.Encodings) (bytes int) {
 	if c.BodyEncoding != "" {
 		bytes += len(c.Body)
 	}
-	return bytes + 64*len(c.Attributes)
+	return bytes + 64*(len(c.searched)+len(c.headers))
 }
 
 // KeepText caches the decompressed body of a decoded message for all subscriptions. The callback must first grant the
@@ -90,7 +90,7 @@ func (p *Publication) KeepText(reserve func(bytes int) bool) bool {
 }
 
 // Signature returns a Bloom filter of the message's attribute values. Decode must have been called.
-func (p *Publication) Signature() filter.Signature { return filter.SignatureOf(p.decoded.Attributes) }
+func (p *Publication) Signature() filter.Signature { return filter.SignatureOf(p.decoded.searched) }
 
 // Cheap reports whether filtering the message is cheap: it is already decoded and decompressed, and has at most the given size.
 func (p *Publication) Cheap(bytes int) bool {
@@ -104,9 +104,13 @@ func (p *Publication) Cheap(bytes int) bool {
 
 // content is a decoded SNS message.
 type content struct {
-	codec.Message // without the subject among its attributes
-	subject       string
-	plain         []byte // the decompressed text, if it is kept
+	codec.Message // with only the regular attributes, and without the subject among them
+	headers       codec.Headers
+	// received and searched combine the attributes with the headers, for receivers and for filter policies.
+	received, searched []codec.Attribute
+
+	subject string
+	plain   []byte // the decompressed text, if it is kept
 
 	firstAttempt sync.Once // sets textErr, so that subscriptions do not repeat a decompression that fails
 	textErr      error
@@ -118,11 +122,12 @@ func (p *Publication) content(e codec.Encodings) *content {
 		return p.decoded
 	}
 	c := new(content)
-	c.Message, _ = e.Decode(p.Record) // invalid metadata is skipped, as in a queue
+	c.Message, c.headers, _ = e.DecodeApart(p.Record) // invalid metadata is skipped, as in a queue
 	if i := attributeIndex(c.Attributes, SubjectAttribute); i >= 0 && !c.Attributes[i].Binary() {
 		c.subject = string(c.Attributes[i].Value)
 		c.Attributes = slices.Delete(c.Attributes, i, i+1)
 	}
+	c.received, c.searched = c.headers.Merge(c.Attributes)
 	return c
 }
 
@@ -130,16 +135,16 @@ func attributeIndex(attributes []codec.Attribute, name string) int {
 	return slices.IndexFunc(attributes, func(a codec.Attribute) bool { return a.Name == name })
 }
 
-// text returns the message as valid SQS text. Compressed text is decompressed. Binary data, and data
-// that cannot be decompressed within the limit, stays base64, and an attribute names its encoding.
-func (c *content) text() (body []byte, attributes []codec.Attribute) {
+// text returns the body as valid SQS text, with the given attributes. Compressed text is decompressed. Binary data, and data
+// that cannot be decompressed within the limit, stays base64, and one more attribute names its encoding.
+func (c *content) text(attributes []codec.Attribute) ([]byte, []codec.Attribute) {
 	if c.BodyEncoding == "" {
-		return c.Body, c.Attributes
+		return c.Body, attributes
 	}
 	if plain, err := c.plainText(); err == nil {
-		return plain, c.Attributes
+		return plain, attributes
 	}
-	attributes = slices.DeleteFunc(slices.Clone(c.Attributes), func(a codec.Attribute) bool { return a.Name == encodingAttribute })
+	attributes = slices.DeleteFunc(slices.Clone(attributes), func(a codec.Attribute) bool { return a.Name == encodingAttribute })
 	return c.Body, append(attributes, codec.Attribute{Name: encodingAttribute, DataType: "String", Value: []byte(c.BodyEncoding)})
 }
 

@@ -40,12 +40,12 @@ func TestFailedDecompressionIsNotRepeated(t *testing.T) {
 				p.KeepText(grant)
 			}
 			if !kept || name == "too large" { // KeepText has tried only a lower limit.
-				p.decoded.text()
+				p.decoded.text(nil)
 			}
 
 			// Another attempt would succeed with this body.
 			p.decoded.Body = base64.StdEncoding.AppendEncode(nil, gzipOf(t, "text"))
-			if body, _ := p.decoded.text(); string(body) == "text" {
+			if body, _ := p.decoded.text(nil); string(body) == "text" {
 				t.Errorf("%s, kept %v: the body was decompressed again", name, kept)
 			}
 		}
@@ -58,7 +58,7 @@ func TestTextThatIsTooLargeToKeepIsDecompressedEachTime(t *testing.T) {
 	p.KeepText(func(int) bool { return true })
 
 	for range 2 {
-		if body, _ := p.decoded.text(); string(body) != plain || p.decoded.plain != nil {
+		if body, _ := p.decoded.text(nil); string(body) != plain || p.decoded.plain != nil {
 			t.Errorf("got %d bytes, of which %d are kept", len(body), len(p.decoded.plain))
 		}
 	}
@@ -72,7 +72,7 @@ func TestPaddedBodyIsNotDecompressed(t *testing.T) {
 		stored := append([]byte{0x50, 0x2a, 0x4d, 0x18, byte(padding), byte(padding >> 8), byte(padding >> 16), 0}, make([]byte, padding)...)
 		p := &Publication{Record: codec.Record{Codec: codec.Zstd, Data: append(stored, frame...)}}
 
-		if body, _ := p.content(codec.Encodings{}).text(); (string(body) == "text") != want {
+		if body, _ := p.content(codec.Encodings{}).text(nil); (string(body) == "text") != want {
 			t.Errorf("a body of %d bytes became %d bytes", size, len(body))
 		}
 	}
@@ -82,7 +82,7 @@ func TestTextWithoutMemoryToKeepItIsStillDelivered(t *testing.T) {
 	p := decodedGzip(gzipOf(t, "text"))
 	p.KeepText(func(int) bool { return false })
 
-	if body, _ := p.decoded.text(); string(body) != "text" {
+	if body, _ := p.decoded.text(nil); string(body) != "text" {
 		t.Errorf("got the body %q, want the text", body)
 	}
 }

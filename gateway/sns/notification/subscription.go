@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"slices"
 
 	"sqsgate/codec"
 	"sqsgate/gateway/sns/filter"
@@ -47,7 +46,7 @@ func (s *Subscription) Matches(p *Publication) bool {
 	c := p.content(s.Encodings)
 	switch {
 	case s.Filter.Scope() != filter.Body || c.BodyEncoding == "":
-		return s.Filter.Match(c.Body, c.Attributes)
+		return s.Filter.Match(c.Body, c.searched)
 	case p.Record.Codec == codec.Raw:
 		return s.Filter.Match(p.Record.Data, nil)
 	}
@@ -62,7 +61,8 @@ func (s *Subscription) Matches(p *Publication) bool {
 }
 
 // Record returns the record that delivers p to q. The record may share memory with p. The error wraps
-// errRejected. As at AWS, the queue's MaximumMessageSize does not apply: the topic's limit is the effective one.
+// errRejected. As at AWS, the queue's MaximumMessageSize does not apply: the topic's limit is the effective one. Headers
+// do not count toward the limit on attributes.
 func (s *Subscription) Record(p Publication, q Queue) (codec.Record, error) {
 	c := p.content(s.Encodings)
 	if n := len(c.Attributes); s.Raw && n > codec.MaxSentAttributes {
@@ -90,52 +90,35 @@ func (s *Subscription) convert(p *Publication, c *content, q Queue) codec.Record
 		return encode(&m)
 	}
 	m.Body = c.Body
-	m.Attributes = c.Attributes
 	if c.BodyEncoding == "" {
-		return encode(&m)
+		return encodeRaw(m, codec.Raw, c.Attributes, c.headers)
 	}
+
 	// The body is binary or compressed. Pass on its original bytes and codec, as if its producer had written directly to the queue.
 	m.Body, _ = base64.StdEncoding.AppendDecode(nil, c.Body) // cannot fail: package codec produced this base64
-	r := encode(&m)
 	if c.BodyEncoding == s.Encodings.Name(codec.Raw) {
+		return encodeRaw(m, codec.Raw, c.Attributes, c.headers)
+	}
+	if r := encodeRaw(m, p.Record.Codec, c.Attributes, c.headers); r.Fits() {
 		return r
 	}
 
-	if r.Codec != codec.Raw {
-		r = encodeWithHeaders(m, p)
-	}
-	if r.Codec != codec.Raw { // the attributes have moved into the data, which therefore cannot stay compressed
-		m.Body, m.Attributes = c.text()
-		return encode(&m)
-	}
-	r.Codec = p.Record.Codec
-	return r
+	// Only an envelope has room for the attributes, and package codec cannot decompress the body for one.
+	var attributes []codec.Attribute
+	m.Body, attributes = c.text(c.Attributes)
+	return encodeRaw(m, codec.Raw, attributes, c.headers)
 }
 
-// encodeWithHeaders encodes m, which has the attributes of p, but keeps the headers of p as metadata items. They then
-// need less room, and cannot force an envelope. If they still do not fit, the largest ones are omitted.
-func encodeWithHeaders(m codec.Message, p *Publication) codec.Record {
-	bare := Publication{Record: codec.Record{Metadata: p.Record.Metadata}}
-	regular := len(bare.content(codec.Encodings{OmitHeaders: true}).Attributes)
-	headers := slices.Clone(m.Attributes[regular:])
-	m.Attributes = m.Attributes[:regular]
+// encodeRaw returns the record of a raw delivery. The body of m is in the codec bodyCodec.
+func encodeRaw(m codec.Message, bodyCodec int32, attributes []codec.Attribute, headers codec.Headers) codec.Record {
+	if bodyCodec == codec.Raw && len(headers) == 0 { // This usual case needs fewer allocations.
+		m.Attributes = attributes
+		return encode(&m)
+	}
+
 	r := encode(&m)
-
-	room := codec.MaxMetadataBytes
-	for _, item := range r.Metadata {
-		room -= len(item.Key) + len(item.Value)
-	}
-
-	size := func(a codec.Attribute) int { return len(a.Name) + len(a.Value) }
-	slices.SortStableFunc(headers, func(a, b codec.Attribute) int { return size(a) - size(b) })
-	for _, header := range headers {
-		room -= size(header)
-		if room < 0 {
-			break
-		}
-		r.Metadata = append(r.Metadata, codec.Item{Key: header.Name, Value: header.Value})
-	}
-	return r
+	r.Codec = bodyCodec
+	return codec.WithAttributes(r, attributes, headers)
 }
 
 // header returns the queue's message without its body and attributes.

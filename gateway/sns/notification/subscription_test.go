@@ -3,6 +3,7 @@ package notification
 import (
 	"bytes"
 	"compress/gzip"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -282,37 +283,41 @@ func FuzzEnvelope(f *testing.F) {
 	})
 }
 
-func TestHeadersThatDoNotFitAreOmittedFromACompressedRawDelivery(t *testing.T) {
+func TestRawDeliveryKeepsEveryHeader(t *testing.T) {
 	count := codec.Attribute{Name: "count", DataType: "Number", Value: []byte("1")}
-	p := compressed(t, "\xff", WithSubject([]codec.Attribute{count}, "subject")...)
-	p.Record.Metadata = append(p.Record.Metadata, codec.Item{Key: "tenant", Value: []byte("acme")}, codec.Item{Key: "large"})
 	s := Subscription{Raw: true}
 
-	omitted := 0
-	for size := codec.MaxMetadataBytes - 200; size < codec.MaxMetadataBytes; size++ {
-		large := strings.Repeat("x", size)
-		p.Record.Metadata[len(p.Record.Metadata)-1].Value = []byte(large)
-		r := s.DeadLetter(p, Queue{FIFO: true})
-		stored := 0
-		for _, item := range r.Metadata {
-			stored += len(item.Key) + len(item.Value)
-		}
+	for name, bodyCodec := range map[string]int32{"gzip": codec.Gzip, "10001": 10001} {
+		forms := make(map[int32]bool)
+		for size := codec.MaxMetadataBytes - 300; size < codec.MaxMetadataBytes; size += 7 {
+			headers := codec.Headers{{Key: "app:tenant", Value: []byte("acme")}, {Key: "large", Value: bytes.Repeat([]byte("x"), size)}}
+			for i := range 12 {
+				headers = append(headers, codec.Item{Key: fmt.Sprint(i % 11), Value: []byte{'a' + byte(i)}})
+			}
+			p := compressed(t, "\xff", WithSubject([]codec.Attribute{count}, "subject")...)
+			p.Record.Codec = bodyCodec
+			p.Record.Metadata = append(p.Record.Metadata, headers...)
 
-		want := []codec.Attribute{count, text("large", large), text("tenant", "acme")}
-		if stored < size {
-			want = []codec.Attribute{count, text("tenant", "acme")}
-			omitted++
-			if stored+len("large")+size <= codec.MaxMetadataBytes {
-				t.Errorf("a header of %d bytes is omitted, but fits beside %d bytes", size, stored)
+			r, err := s.Record(p, Queue{FIFO: true})
+			got, gotHeaders, _ := codec.Encodings{}.DecodeApart(r)
+			if err != nil || !r.Fits() || !reflect.DeepEqual(gotHeaders, headers) || !reflect.DeepEqual(got.Attributes[0], count) {
+				t.Fatalf("%s, %d bytes: the attributes are %.20q and the headers %.20q: %v", name, size, got.Attributes, gotHeaders, err)
+			}
+			forms[r.Codec] = true
+
+			wantBody, wantEncoding := p.Record.Data, name
+			if r.Codec == codec.Envelope && bodyCodec == codec.Gzip {
+				wantBody, wantEncoding = []byte("\xff"), "base64"
+			}
+			if i := attributeIndex(got.Attributes, encodingAttribute); i >= 0 {
+				got.BodyEncoding = string(got.Attributes[i].Value)
+			}
+			if string(got.Body) != base64.StdEncoding.EncodeToString(wantBody) || got.BodyEncoding != wantEncoding {
+				t.Fatalf("%s, %d bytes: the body is %q in the encoding %q", name, size, got.Body, got.BodyEncoding)
 			}
 		}
-
-		got, _ := codec.Encodings{}.Decode(r)
-		if got.BodyEncoding != "gzip" || stored > codec.MaxMetadataBytes || !reflect.DeepEqual(want, got.Attributes) {
-			t.Fatalf("with a header of %d bytes: got the encoding %q, %d bytes of metadata and the attributes %.20q", size, got.BodyEncoding, stored, got.Attributes)
+		if !forms[bodyCodec] || !forms[codec.Envelope] {
+			t.Errorf("%s: the deliveries have the codecs %v, want the original one and an envelope", name, forms)
 		}
-	}
-	if omitted == 0 || omitted == 200 {
-		t.Errorf("%d of 200 headers were omitted, want only the largest", omitted)
 	}
 }

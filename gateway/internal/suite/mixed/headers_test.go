@@ -21,19 +21,19 @@ import (
 func awkwardHeaders(t *testing.T) (r codec.Record, attributes, others []string) {
 	t.Helper()
 	r = teststack.GzipRecord(t, []byte("paid"))
-	r.Metadata = teststack.TextRecord("", "a b", "1", "AWS.x", "1", "empty", "", "binary", "\x00\xff", "control", "\x01", "lines", " a\r\n", "tenant", "acme").Metadata
+	r.Metadata = teststack.TextRecord("", "tenant", "other", "a b", "1", "AWS.x", "1", "empty", "", "binary", "\x00\xff", "control", "\x01", "lines", " a\r\n", "tenant", "acme").Metadata
 	attributes = []string{"binary", "control", "lines", "tenant"}
 	for i := range 7 {
 		name := fmt.Sprint("x", i)
 		r.Metadata = append(r.Metadata, item(name, "1"))
 		attributes = append(attributes, name)
 	}
-	return r, attributes[:10], []string{"a b", "AWS.x", "empty", "x6"}
+	return r, attributes, []string{"tenant", "a b", "AWS.x", "empty"}
 }
 
 func receiveWithAttributes(s *teststack.Stack, queue string) object {
 	s.T.Helper()
-	got := s.Receive(queue, object{"MessageAttributeNames": []string{"All"}})
+	got := s.Receive(queue, object{"MessageAttributeNames": []string{"All"}, "WaitTimeSeconds": 20})
 	if len(got) != 1 {
 		s.T.Fatalf("received %d messages from %s, want 1", len(got), queue)
 	}
@@ -61,7 +61,7 @@ func TestEveryReaderSeesTheSameHeaders(t *testing.T) {
 			feed := s.CreateSNSTopic("feed", teststack.Attributes{"YdbTopic": "events"})
 			s.SubscribeRaw(feed, "raw")
 			s.SubscribeRaw(feed, "json", "RawMessageDelivery", "false")
-			s.SubscribeRaw(feed, "filtered", "FilterPolicy", `{"tenant":["acme"]}`)
+			s.SubscribeRaw(feed, "filtered", "FilterPolicy", `{"tenant":["acme"],"a b":["1"],"empty":[{"exists":true}],"x6":["1"]}`)
 			s.WriteRecords("/local/events", 0, "", record)
 
 			seen := make(map[string][]string)
@@ -77,7 +77,9 @@ func TestEveryReaderSeesTheSameHeaders(t *testing.T) {
 				t.Errorf("omit=%v: the other metadata is %q, want %q", omit, others, wantOthers)
 			}
 
-			s.WantFound("events", "attribute=tenant%3Dacme", wantMatches...)
+			for _, queue := range []string{"events", "raw"} {
+				s.WantFound(queue, "attribute=tenant%3Dacme&attribute=a+b%3D1&attribute=empty%3D&attribute=x6%3D1", wantMatches...)
+			}
 			s.WantFound("events", "attribute=tenant%3Dother")
 			s.WantDrained("filtered", wantMatches...)
 
@@ -99,10 +101,10 @@ func TestEveryReaderSeesTheSameHeaders(t *testing.T) {
 	}
 }
 
-func TestWorkerCanForwardAllHeaders(t *testing.T) {
+func TestWorkerCanForwardTenHeaders(t *testing.T) {
 	t.Parallel()
 	record, _, _ := awkwardHeaders(t)
-	record.Metadata = append(record.Metadata, item("a"+strings.Repeat("é", 255), "the longest name"))
+	record.Metadata = append(record.Metadata[:len(record.Metadata)-2], item("a"+strings.Repeat("é", 255), "the longest name"))
 	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		events := s.CreateQueue("events", object{"YdbDecodeBodies": "true"})
 		next := s.CreateQueue("next", nil)
@@ -119,7 +121,7 @@ func TestWorkerCanForwardAllHeaders(t *testing.T) {
 	})
 }
 
-// Ten headers that fill the metadata do not fit there as attributes.
+// Headers that fill the metadata would not fit there as regular attributes.
 func TestFullHeadersKeepTheFormOfARawDelivery(t *testing.T) {
 	t.Parallel()
 	for _, body := range []string{"\xff", "text"} {

@@ -54,14 +54,14 @@ func TestMetadataAttributes(t *testing.T) {
 			want        string
 		}{
 			{"values", "All", nil, []codec.Item{item("a", "é"), item("b", "\xff"), item("c", "\x00"), item("d", "")}, "a=é b=base64:/w== c=base64:AA=="},
-			{"reserved", "All", nil, []codec.Item{item("__x", "1"), item("message_deduplication_id", "1"), item("_x", "1")}, "_x=1"},
+			{"reserved", "All", nil, []codec.Item{item("__sqs_x", "1"), item("__partition_key", "1"), item("message_deduplication_id", "1"), item("__TypeId__", "1")}, "__TypeId__=1"},
 			{"invalid", "All", nil, []codec.Item{item("a b", "1"), item("AWS.x", "1"), item("a.", "1"), item(long[:257], "1")}, ""},
-			{"conflicts", "All", eleven[:1], []codec.Item{item("m", "1"), item("a", "2"), item("a", "1")}, "a=2 m=0"},
+			{"conflicts", "All", eleven[:1], []codec.Item{item("m", "1"), item("a", "2"), item("a", "1")}, "a=1 m=0"},
+			{"emptied", "All", nil, []codec.Item{item("a", "1"), item("a", "")}, ""},
 			{"envelope", "All", enveloped, two, "a=" + long + " b=2"},
 			{"selected", "b", nil, two, "b=2"},
-			{"tenth", "a", eleven[:9], two, "a=1"},
-			{"eleventh", "b", eleven[:9], two, ""},
-			{"full", "All", eleven, two, "m=0 n=0 o=0 p=0 q=0 r=0 s=0 t=0 u=0 v=0 w=0"},
+			{"eleventh", "b", eleven[:9], two, "b=2"},
+			{"full", "All", eleven, two, "a=1 b=2 m=0 n=0 o=0 p=0 q=0 r=0 s=0 t=0 u=0 v=0 w=0"},
 		} {
 			if got := receiveRecord(s, c.name, c.asked, c.own, c.items); got != c.want {
 				t.Errorf("%s: the attributes are %q, want %q", c.name, got, c.want)
