@@ -41,7 +41,9 @@ func defaultRetention(t *testing.T, d *Deployment, queue string) string {
 
 	kept := described.RetentionPeriod
 	for _, c := range described.Consumers {
-		kept = max(kept, c.AvailabilityPeriod)
+		if c.AvailabilityPeriod != nil {
+			kept = max(kept, *c.AvailabilityPeriod)
+		}
 		if c.Important {
 			kept = fourDays
 		}
