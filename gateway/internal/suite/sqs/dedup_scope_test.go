@@ -178,3 +178,22 @@ func TestSendIsDeliveredIfTheGroupOfItsIDIsUnknown(t *testing.T) {
 		wantGroups(s, "bob")
 	})
 }
+
+func TestChangeOfAnSNSTopicsScopeForgetsNoID(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		const arn = teststack.TopicARNPrefix + "news.fifo"
+		publish := func(group string) {
+			s.CallSNS("Publish", "TopicArn", arn, "Message", group, "MessageGroupId", group, "MessageDeduplicationId", "1")
+		}
+		s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
+		s.SubscribeRaw(s.CreateSNSTopic("news.fifo", nil), "q.fifo")
+		publish("ann")
+		wantGroups(s, "ann")
+
+		s.CallSNS("SetTopicAttributes", "TopicArn", arn, "AttributeName", "FifoThroughputScope", "AttributeValue", "MessageGroup")
+		publish("ann")
+		publish("bob")
+		wantGroups(s, "bob")
+	})
+}
