@@ -91,12 +91,12 @@ func checkRecorded(ctx context.Context, cfg config.Config, conn *ydb.Conn, warn 
 		ChangeFrom:     from,
 	}
 
-	var wrongAccount error
+	var harmfulChange error
 	err = catalog.Inspect(ctx, options, func(stored *catalog.Catalog) {
 		reviewDeclarations(ctx, cfg, stored, warn)
-		wrongAccount = checkAccount(cfg, stored)
+		harmfulChange = checkChange(cfg, stored)
 	})
-	return cmp.Or(err, wrongAccount)
+	return cmp.Or(err, harmfulChange)
 }
 
 // probe tests a database.

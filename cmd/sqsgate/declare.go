@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -58,21 +59,52 @@ func reviewDeclarations(ctx context.Context, cfg config.Config, stored *catalog.
 	}
 }
 
-// checkAccount rejects a change of the account that could lift a Deny. The declarations must be valid.
-func checkAccount(cfg config.Config, stored *catalog.Catalog) error {
+// checkChange rejects settings that differ from the recorded ones in a way that would disconnect a subscription or lift
+// a Deny. The error is a *catalog.SettingsError. The declarations must be valid.
+func checkChange(cfg config.Config, stored *catalog.Catalog) error {
 	queues, _ := declarations(cfg)
 	options := reviewOptions(cfg)
 	options.Catalog = stored
-	if err := declare.CheckAccount(options, queues, cfg.SNSTopics); err != nil {
-		const remedy = "restore --account, or change it by starting once with --auth-policies off, and correct the policies before you enforce them again"
-		return &catalog.SettingsError{Setting: "account", Value: cfg.Account, Err: fmt.Errorf("%w; %s", err, remedy)}
+	err := declare.CheckChange(options, queues, cfg.SNSTopics)
+	if err == nil {
+		return nil
 	}
-	return nil
+
+	setting, value := changedSetting(cfg, stored)
+	remedy := "restore --" + setting
+	if stored.Renames() {
+		remedy = "restore --queue-root and --consumer"
+	}
+	if _, renamed := errors.AsType[*declare.RenameError](err); renamed {
+		remedy += ", unsubscribe, and subscribe the queue by its new name after the change"
+	} else {
+		remedy += ", or declare the corrected Policy, or start once with --auth-policies off and correct it before you enforce policies again"
+	}
+	return &catalog.SettingsError{Setting: setting, Value: value, Err: fmt.Errorf("%w; %s", err, remedy)}
+}
+
+// changedSetting returns the flag and the value of a setting that differs from the recorded one. There must be such a setting.
+func changedSetting(cfg config.Config, stored *catalog.Catalog) (flag, value string) {
+	recorded := stored.ARNSettings().CompletedBy(arnSettings(cfg))
+	switch {
+	case stored.Renames():
+		return "change-settings-from", cfg.ChangeSettingsFrom
+	case recorded.Account != cfg.Account:
+		return "account", cfg.Account
+	case recorded.Region != cfg.Region:
+		return "region", cfg.Region
+	}
+	return "strict-arns", strconv.FormatBool(cfg.StrictARNs)
+}
+
+func arnSettings(cfg config.Config) catalog.ARNSettings {
+	options := reviewOptions(cfg)
+	return options.ARNSettings()
 }
 
 // admit runs once the catalog's log has been read, and before any queue is served.
 func (p *gatewayProcess) admit(ctx context.Context) error {
-	if err := checkAccount(p.cfg, p.catalog); err != nil {
+	if err := checkChange(p.cfg, p.catalog); err != nil {
 		return err
 	}
 	if err := p.membership.checkOthers(ctx, p.catalog.RecordedLevel()); err != nil {
@@ -81,8 +113,8 @@ func (p *gatewayProcess) admit(ctx context.Context) error {
 	if err := p.markStore(ctx); err != nil {
 		return err
 	}
-	if err := p.catalog.RecordAccount(ctx, p.cfg.Account); err != nil {
-		p.log.Warn("the account is not recorded yet, so the next start may see the former one", slog.Any("error", err))
+	if err := p.catalog.RecordARNSettings(ctx, arnSettings(p.cfg)); err != nil {
+		p.log.Warn("the account and the region are not recorded yet, so the next start may see the former ones", slog.Any("error", err))
 	}
 	return nil
 }

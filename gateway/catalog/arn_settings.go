@@ -43,11 +43,3 @@ func (c *Catalog) RecordARNSettings(ctx context.Context, own ARNSettings) error 
 		return unavailable(ctx.Err())
 	}
 }
-
-// Account returns the recorded account, or "".
-func (c *Catalog) Account() string { return c.ARNSettings().Account }
-
-// RecordAccount is RecordARNSettings for the account alone.
-func (c *Catalog) RecordAccount(ctx context.Context, account string) error {
-	return c.RecordARNSettings(ctx, ARNSettings{Account: account})
-}

@@ -7,7 +7,7 @@
 // read (first_period.go), is not shortened while there is a backlog (retention.go), and is retried if YDB denies it
 // (denied.go).
 //
-// [Check], [CheckPolicies], [CheckAccount], [Warnings] and [Review] change nothing and need no server, so
+// [Check], [CheckPolicies], [CheckChange], [Warnings] and [Review] change nothing and need no server, so
 // `sqsgate check` uses them too.
 //
 // The searches for a backlog run on goroutines of their own, and DeclareAll waits for them. No mutex is held during

@@ -26,13 +26,6 @@ func CheckPolicies(o auth.Options, queues []Queue, topics []declared.Topic) erro
 	return nil
 }
 
-// CheckAccount returns an error if o.Account differs from the account that o.Catalog has recorded, and an enforced Deny
-// names the recorded one. A declared policy counts instead of the stored one. The catalog's log must have been read.
-func CheckAccount(o auth.Options, queues []Queue, topics []declared.Topic) error {
-	p := auth.NewPolicies(o)
-	return p.CheckAccount(asEntries(p, queues, topics))
-}
-
 // Warnings returns what [auth.Policies.LogWarnings] would log about shared YDB topics for a server that has only the
 // declared queues and topics. It uses only o.Policies and the options from which ARNs are built.
 func Warnings(o auth.Options, queues []Queue, topics []declared.Topic) []string {

@@ -8,6 +8,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/auth"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/declare"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/testing/testcheck"
@@ -252,14 +253,14 @@ func TestOnlyADenyOfTheRecordedAccountPreventsItsChange(t *testing.T) {
 				replacing := teststack.Attributes{"Policy": ""}
 				check := func(queue, topic teststack.Attributes, want string) {
 					t.Helper()
-					err := declare.CheckAccount(options, []declare.Queue{{Name: "shop", Attributes: queue}}, []declared.Topic{{Name: "news", Attributes: topic}})
+					err := declare.CheckChange(options, []declare.Queue{{Name: "shop", Attributes: queue}}, []declared.Topic{{Name: "news", Attributes: topic}})
 					fails := names && mode != "off" && want != ""
 					if (err != nil) != fails || (fails && !strings.Contains(err.Error(), want)) {
 						t.Errorf("%s, %s: got %v, want the error %q: %t", mode, statement, err, want, fails)
 					}
 				}
 				record := func(account string) {
-					testcheck.Must(t, s.Catalog.RecordAccount(t.Context(), account))
+					testcheck.Must(t, s.Catalog.RecordARNSettings(t.Context(), catalog.ARNSettings{Account: account}))
 					testcheck.Elapse(time.Second)
 				}
 
