@@ -19,7 +19,10 @@ func TestGetRequestsOfPages(t *testing.T) {
 		firefox    = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0"
 		powerShell = "Mozilla/5.0 (Windows NT; Windows NT 10.0; en-US) WindowsPowerShell/5.1"
 	)
-	s := newTestServer(t, func(o *Options) { o.Origins = []string{"http://app.example"} })
+	s := newTestServer(t, func(o *Options) {
+		o.Origins = []string{"http://app.example"}
+		o.PublicURL = "https://Build-Box.local:443"
+	})
 
 	for name, tt := range map[string]struct {
 		host      string
@@ -29,6 +32,11 @@ func TestGetRequestsOfPages(t *testing.T) {
 	}{
 		"an image in Chrome":     {host: "192.0.2.1:9324", header: http.Header{"User-Agent": {chrome}}, remedy: "cors.origins"},
 		"an image in Firefox":    {host: "sqsgate:9324", header: http.Header{"User-Agent": {firefox}}, remedy: "cors.origins"},
+		"a media loader":         {host: "localhost:9324", header: http.Header{"User-Agent": {"Player/1"}, "Range": {"bytes=0-1"}}, remedy: "use POST"},
+		"a playlist loader":      {host: "localhost:9324", header: http.Header{"User-Agent": {"Player/1"}, "Accept-Language": {"en-US"}}, remedy: "use POST"},
+		"the public host":        {host: "build-box.local"},
+		"its other spelling":     {host: "BUILD-box.local.:9324"},
+		"a name below it":        {host: "page.build-box.local:443", remedy: "public_url"},
 		"a rebound page":         {host: "page.example:9324", header: http.Header{"User-Agent": {"curl/8"}}, remedy: "public_url"},
 		"a listed origin":        {host: "sqs.example", header: http.Header{"User-Agent": {chrome}, "Origin": {"http://app.example"}}},
 		"a page behind a proxy":  {host: "localhost:3000", header: http.Header{"User-Agent": {chrome}, "Sec-Fetch-Site": {"same-origin"}}},

@@ -12,11 +12,7 @@ import (
 // a name without dots, or a name in a domain in which nobody can register one. Any other name may have been used for
 // DNS rebinding. An empty header counts as local, because browsers never send one.
 func LocalHost(host string) bool {
-	name := host
-	if h, _, err := net.SplitHostPort(host); err == nil {
-		name = h
-	}
-	name = strings.ToLower(strings.TrimSuffix(strings.Trim(name, "[]"), "."))
+	name := HostName(host)
 	if _, err := netip.ParseAddr(name); err == nil {
 		return true
 	}
@@ -33,11 +29,29 @@ func LocalHost(host string) bool {
 	return slices.ContainsFunc(domains, func(domain string) bool { return strings.HasSuffix("."+name, domain) })
 }
 
-// Sent reports whether a browser sent the request. Over plain HTTP, browsers send Sec-Fetch-Site only to loopback, so
-// the User-Agent counts too. That of every browser contains "Gecko", and a page cannot change it in a request to another
-// origin without a preflight. The prefix "Mozilla/" would also match programs, such as PowerShell.
+// HostName returns a Host header without its port, in the one spelling that all equivalent names share.
+func HostName(host string) string {
+	if name, _, err := net.SplitHostPort(host); err == nil {
+		host = name
+	}
+	return strings.ToLower(strings.TrimSuffix(strings.Trim(host, "[]"), "."))
+}
+
+// Sent reports whether a browser sent the request, or a media player that loads an element of a page for it.
+//
+// Over plain HTTP, browsers send Sec-Fetch-Site only to loopback, so the User-Agent counts too. That of every browser
+// contains "Gecko", and a page cannot change it in a request to another origin without a preflight. The prefix
+// "Mozilla/" would also match programs, such as PowerShell.
+//
+// A media player has a User-Agent of its own. But it asks for a range of bytes or for its user's language, and the
+// client of an API has no use for either. The fetch function of Node.js accepts the language "*".
 func Sent(r *http.Request) bool {
-	return r.Header.Get("Sec-Fetch-Site") != "" || strings.Contains(r.UserAgent(), "Gecko")
+	if r.Header.Get("Sec-Fetch-Site") != "" || strings.Contains(r.UserAgent(), "Gecko") {
+		return true
+	}
+
+	language := r.Header.Get("Accept-Language")
+	return r.Header.Get("Range") != "" || (language != "" && language != "*")
 }
 
 // CrossSite reports whether the Sec-Fetch-Site header says that a page of another origin sent the
