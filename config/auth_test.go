@@ -20,7 +20,7 @@ auth:
     - access_key_id: 000456
       secret_env: TEST_SECRET
       principal: shop
-      queues: [orders-, 007]
+      queues: [orders-, 007, 007*]
       actions:
         - SendMessage
         - GetQueueUrl
@@ -48,7 +48,7 @@ func TestKeys(t *testing.T) {
 		{AccessKeyID: "AKIAADMIN", Secret: "0123"},
 		{
 			AccessKeyID: "000456", Secret: "from a variable", SecretEnv: "TEST_SECRET", Principal: "shop",
-			Queues: []string{"orders-", "007"}, Actions: []string{"SendMessage", "GetQueueUrl"},
+			Queues: []string{"orders-", "007", "007*"}, Actions: []string{"SendMessage", "GetQueueUrl"},
 			Limits: KeyLimits{RequestsPerSecond: 50, RequestBytes: 16 << 20, Queues: 9},
 		},
 		{AccessKeyID: "AKIAFILE", Secret: "from a file", SecretFile: secret},
@@ -61,7 +61,7 @@ func TestKeys(t *testing.T) {
 	}
 
 	var out bytes.Buffer
-	if err := c.WriteYAML(&out); err != nil {
+	if err := c.WriteYAML(&out, c); err != nil {
 		t.Fatal(err)
 	}
 	shown := strings.ReplaceAll(out.String(), secret, "") // The file's path has random digits.
@@ -178,7 +178,8 @@ func TestReachOfKeys(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		key.AccessKeyID, key.Secret = "AKIA", "s"
-		if err := (Config{Gateway: Gateway{Auth: Auth{Keys: Keys{key}}}}).WriteYAML(&out); err != nil {
+		c := Config{Gateway: Gateway{Auth: Auth{Keys: Keys{key}}}}
+		if err := c.WriteYAML(&out, c); err != nil {
 			t.Fatal(err)
 		}
 		if !strings.Contains(out.String(), want) {

@@ -17,6 +17,7 @@ import (
 //
 //	form:"choice"   any letter case, and a dash for an underscore
 //	form:"address"  a bare port means that port on 127.0.0.1
+//	form:"path"     neither ~ nor a variable; the placeholders FILE and DIR imply this form
 func Forms() []kong.Option {
 	defaults := kong.NewRegistry().RegisterDefaults()
 	return []kong.Option{
@@ -31,7 +32,11 @@ func decodeString(ctx *kong.DecodeContext, target reflect.Value) error {
 	if err := ctx.Scan.PopValueInto("string", &s); err != nil {
 		return err
 	}
-	switch ctx.Value.Tag.Get("form") {
+	switch formOf(ctx.Value.Tag) {
+	case "path":
+		if err := checkPath(s, s); err != nil {
+			return err
+		}
 	case "choice":
 		s = strings.ReplaceAll(strings.ToLower(strings.TrimSpace(s)), "-", "_")
 		if s == "warning" {
@@ -49,6 +54,13 @@ func decodeString(ctx *kong.DecodeContext, target reflect.Value) error {
 	}
 	target.SetString(s)
 	return nil
+}
+
+func formOf(tag *kong.Tag) string {
+	if placeholder := tag.Get("placeholder"); placeholder == "FILE" || placeholder == "DIR" {
+		return "path"
+	}
+	return tag.Get("form")
 }
 
 // switchMapper adds on and off to the parser's booleans.

@@ -59,7 +59,7 @@ func TestEditKeysFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	added := Key{AccessKeyID: "007", Secret: "null", Principal: "ci", Queues: []string{"a"}, Limits: KeyLimits{RequestBytes: 8 << 20}}
+	added := Key{AccessKeyID: "007", Secret: "null", Principal: "ci", Queues: []string{"a*"}, Limits: KeyLimits{RequestBytes: 8 << 20}}
 	want := Keys{f.Keys()[1], added}
 	if err := f.Add(added); err != nil || f.Add(added) == nil || !f.Remove("ONE") || f.Remove("ONE") {
 		t.Fatalf("each edit must succeed once: %v", err)

@@ -49,13 +49,13 @@ func TestMissingSecretFileIsNamed(t *testing.T) {
 
 func TestWarningsTellKeysApartAndHideSecrets(t *testing.T) {
 	keys := Keys{
-		{AccessKeyID: "production-billing-worker", Queues: []string{"production-billing-2026-*"}},
+		{AccessKeyID: "production-billing-worker", Queues: []string{"production-billing-2026-*-eu"}},
 		{AccessKeyID: "production-shipping-worker", Topics: []string{"made/Up/secret/of/forty/characters/01234"}},
 	}
 
 	got := strings.Join(keys.Warnings(), "\n")
 	for _, want := range []string{
-		`(key 1 of the list) has the prefix "production-billing-2026-*"`,
+		`(key 1 of the list) has the prefix "production-billing-2026-*-eu"`,
 		`(key 2 of the list) has the prefix "made..."`,
 	} {
 		if !strings.Contains(got, want) {

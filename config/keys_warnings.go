@@ -42,7 +42,7 @@ func (k Keys) Warnings() (all []string) {
 // ruleWarnings describes the exact names and the prefixes that match no name. label names the key.
 func (k *Key) ruleWarnings(label string, rules []string, isName, beginsName func(string) bool) (all []string) {
 	for _, rule := range rules {
-		text, exact := strings.CutPrefix(rule, api.ExactMark)
+		text, exact := api.NameRule(rule).Split()
 		isWildcard := rule == "*" && k.Topics != nil
 		switch {
 		case exact && !isName(text):
@@ -73,7 +73,7 @@ func prefixMistake(prefix string) string {
 	case strings.HasPrefix(prefix, "arn:"), strings.Contains(prefix, "://"):
 		return "write only the beginning of the name, without the rest of the ARN or URL"
 	case strings.Contains(prefix, "*"):
-		return "a prefix has no wildcards, so end it before the *"
+		return "* may only end a prefix"
 	case strings.Contains(prefix, ","):
 		return "it is not split at commas"
 	}

@@ -8,11 +8,12 @@ import (
 
 func TestPrefixWarnings(t *testing.T) {
 	keys := Keys{
-		{AccessKeyID: "A", Queues: []string{"orders-", "*"}, Topics: []string{"*", "news*"}},
+		{AccessKeyID: "A", Queues: []string{"orders-", "*"}, Topics: []string{"*", "news*", "*news", "=news*"}},
 		{AccessKeyID: "B", Queues: []string{"*", "a,", "a,b"}},
 	}
 	want := []string{
-		`key "A" has the prefix "news*", which matches no name: a prefix has no wildcards, so end it before the *`,
+		`key "A" has the prefix "*news", which matches no name: * may only end a prefix`,
+		`key "A" has the exact name "news*", which matches no name: * may only end a prefix`,
 		`key "B" has the prefix "*", which matches no name: * is a wildcard only in a key that lists topics`,
 		`key "B" has the prefix "a,", which matches no name: it is not split at commas`,
 		`key "B" has the prefix "a,b", which matches no name: it is not split at commas`,

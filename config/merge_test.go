@@ -36,7 +36,7 @@ func TestMergeKeys(t *testing.T) {
 
 func TestRemovingAMergedKeyKeepsTheRestrictions(t *testing.T) {
 	file, err := ParseKeysFile([]byte(`keys:
-  - &first {access_key_id: A, secret: a, queues: &own [orders], actions: [sqs:SendMessage]}
+  - &first {access_key_id: A, secret: a, queues: &own [orders-], actions: [sqs:SendMessage]}
   - {<<: *first, access_key_id: B, secret: b}
 ...`))
 	testcheck.Must(t, err)
@@ -46,7 +46,7 @@ func TestRemovingAMergedKeyKeepsTheRestrictions(t *testing.T) {
 
 	file, err = ParseKeysFile(raw)
 	testcheck.Must(t, err)
-	want := Keys{{AccessKeyID: "B", Secret: "b", Queues: []string{"orders"}, Actions: []string{"SendMessage"}}}
+	want := Keys{{AccessKeyID: "B", Secret: "b", Queues: []string{"orders-"}, Actions: []string{"SendMessage"}}}
 	if diff := cmp.Diff(want, file.Keys()); diff != "" {
 		t.Error(diff)
 	}
@@ -59,7 +59,7 @@ func TestRemovingAMergedKeyKeepsTheRestrictions(t *testing.T) {
 }
 
 func TestRemovingAKeyKeepsTheCommentOfAnAlias(t *testing.T) {
-	for name, queues := range map[string]string{"flow": " [orders]", "block": "\n      - orders"} {
+	for name, queues := range map[string]string{"flow": " [orders-]", "block": "\n      - orders-"} {
 		file, err := ParseKeysFile([]byte(`keys:
   - access_key_id: A
     secret: a
@@ -74,7 +74,7 @@ func TestRemovingAKeyKeepsTheCommentOfAnAlias(t *testing.T) {
 		raw, err := file.Encode()
 		testcheck.Must(t, err)
 
-		if !strings.Contains(string(raw), "queues: [orders] # agreed with billing\n") {
+		if !strings.Contains(string(raw), "queues: [orders-] # agreed with billing\n") {
 			t.Errorf("%s: the comment has left its line:\n%s", name, raw)
 		}
 	}

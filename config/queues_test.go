@@ -37,7 +37,7 @@ queues:
 	}
 	// The output of check is an equivalent configuration file.
 	var printed strings.Builder
-	if err := c.WriteYAML(&printed); err != nil {
+	if err := c.WriteYAML(&printed, c); err != nil {
 		t.Fatal(err)
 	}
 	again, _, err := parse(t, []string{"--config={file}"}, nil, printed.String())

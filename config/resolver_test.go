@@ -101,7 +101,7 @@ func TestDefaults(t *testing.T) {
 			},
 			Metrics: Metrics{MaxQueues: 1000},
 			OTLP:    OTLP{SampleRatio: 1},
-			Auth:    Auth{Mode: "none"},
+			Auth:    Auth{Mode: "none", Policies: "off"},
 			Peer:    Peer{SessionTimeout: 2500 * time.Millisecond},
 		},
 	}

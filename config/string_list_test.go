@@ -42,7 +42,7 @@ func TestLists(t *testing.T) {
 		}
 		// The printed form parses to the same value.
 		var printed bytes.Buffer
-		if err := c.WriteYAML(&printed); err != nil {
+		if err := c.WriteYAML(&printed, c); err != nil {
 			t.Fatal(err)
 		}
 		again, _, err := parse(t, []string{"--config", "{file}"}, nil, printed.String())

@@ -58,7 +58,7 @@ topics:
 			t.Fatal(diff)
 		}
 		var printed strings.Builder
-		if err := c.WriteYAML(&printed); err != nil {
+		if err := c.WriteYAML(&printed, c); err != nil {
 			t.Fatal(err)
 		}
 		file = printed.String()

@@ -19,12 +19,16 @@ import (
 
 // Error describes an invalid setting. It makes the process exit with status 2.
 type Error struct {
-	Key   string // flag name without leading dashes, or the YAML path of a file-only setting
+	Key   string // flag name without leading dashes, or the YAML path of a file-only setting; empty if no setting is at fault
 	Value string // empty for secrets and unset values
 	Err   error
 }
 
 func (e *Error) Error() string {
+	if e.Key == "" {
+		return e.Err.Error()
+	}
+
 	name := shownName(e.Key)
 	if e.Value == "" {
 		return fmt.Sprintf("%s: %v", name, e.Err)

@@ -49,7 +49,7 @@ func TestSecretsDoNotShow(t *testing.T) {
 	c := defaults(t)
 	c.YDB, c.YDBUser, c.YDBPassword, c.YDBToken = "grpc://h:1/local", "u", "hush", "hush"
 	var out bytes.Buffer
-	if err := c.WriteYAML(&out); err != nil {
+	if err := c.WriteYAML(&out, c); err != nil {
 		t.Fatal(err)
 	}
 	slog.New(slog.NewTextHandler(&out, nil)).Info("configuration", slog.Any("password", c.YDBPassword))
@@ -70,7 +70,7 @@ func TestWriteYAMLReadsBack(t *testing.T) {
 	c.Codecs = map[int32]string{10010: "brotli", 10002: "no"}
 	c.TopicRetention = 90 * time.Minute
 	var out bytes.Buffer
-	if err := c.WriteYAML(&out); err != nil {
+	if err := c.WriteYAML(&out, c); err != nil {
 		t.Fatal(err)
 	}
 	again, _, err := parse(t, []string{"--config={file}"}, nil, out.String())

@@ -12,7 +12,14 @@ import (
 
 // UnknownVariables returns the SQSGATE_* variables that neither a command of app nor an access key of auth
 // reads, in alphabetical order. A name that resembles a setting is followed by a suggestion.
-func (r *Resolver) UnknownVariables(app *kong.Application, auth Auth) []string {
+func (r *Resolver) UnknownVariables(app *kong.Application, auth Auth) (described []string) {
+	for _, name := range r.unknownNames(app, auth) {
+		described = append(described, describeUnknown(name))
+	}
+	return described
+}
+
+func (r *Resolver) unknownNames(app *kong.Application, auth Auth) []string {
 	known := slices.Concat(settingVariables(), flagVariables(app.Node))
 	for _, key := range slices.Concat(auth.Keys, auth.keysFileOrEmpty().Keys()) {
 		known = append(known, key.SecretEnv)
@@ -21,26 +28,11 @@ func (r *Resolver) UnknownVariables(app *kong.Application, auth Auth) []string {
 	var unknown []string
 	for name, value := range r.env {
 		if !slices.Contains(known, name) && !isServiceLink(name, value) && !isTestVariable(name) {
-			unknown = append(unknown, describeUnknown(name))
+			unknown = append(unknown, name)
 		}
 	}
 	slices.Sort(unknown)
 	return unknown
-}
-
-// RejectUnknown returns an error if one of the results of UnknownVariables begins with SQSGATE_AUTH_. It was meant
-// to protect the server, which would start without that protection.
-func (a Auth) RejectUnknown(unknown []string) error {
-	i := slices.IndexFunc(unknown, func(variable string) bool { return strings.HasPrefix(variable, "SQSGATE_AUTH_") })
-	if i < 0 {
-		return nil
-	}
-
-	// The variable may be the secret_env of a key in a file that cannot be read.
-	if _, err := OpenKeysFile(a.KeysFile); a.KeysFile != "" && err != nil {
-		return &Error{Key: "auth-keys-file", Value: a.KeysFile, Err: err}
-	}
-	return invalid("auth.*", "", "unknown environment variable %s: correct or unset it", unknown[i])
 }
 
 // settingVariables returns the variables of the server's settings.
@@ -78,8 +70,7 @@ func isTestVariable(name string) bool {
 
 // describeUnknown returns the name of an unknown variable, with the variable that was probably meant.
 func describeUnknown(variable string) string {
-	// The mistake "NAME: VALUE" can turn a secret into part of the name.
-	name := regexp.MustCompile(`^[\w.-]*`).FindString(variable)
+	name := withoutValue(variable)
 	shown := name
 	if name != variable {
 		shown += "..."
@@ -89,6 +80,11 @@ func describeUnknown(variable string) string {
 		return shown + " (did you mean " + meant + "?)"
 	}
 	return shown
+}
+
+// withoutValue cuts a variable's name where the mistake "NAME: VALUE" may have made a secret part of it.
+func withoutValue(variable string) string {
+	return regexp.MustCompile(`^[\w.-]*`).FindString(variable)
 }
 
 // meantVariable returns the variable of a setting that is spelled nearly like name, or else the longest one that name

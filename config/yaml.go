@@ -1,52 +1,107 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"reflect"
 	"strings"
 
+	"github.com/alecthomas/kong"
 	"go.yaml.in/yaml/v3"
 
 	"sqsgate/internal/human"
 )
 
-// WriteYAML prints the configuration in the format of the --config file, with secrets masked.
-func (c Config) WriteYAML(w io.Writer) error {
-	root := &yaml.Node{Kind: yaml.MappingNode}
-	groups := make(map[string]*yaml.Node)
-	read := make(map[string]bool) // names of secrets that were read from files
-	for _, s := range c.settings() {
-		if name, ok := strings.CutSuffix(s.name, "-file"); ok && s.value.String() != "" {
-			read[name] = true
-		}
+// WriteYAML prints a resolved configuration in the format of the --config file, with secrets masked. given is the
+// configuration before it was resolved. The settings that have their default there become comments, so that a saved file
+// pins no default.
+func (c Config) WriteYAML(w io.Writer, given Config) error {
+	chosen, err := given.chosen()
+	if err != nil {
+		return err
 	}
+
+	set := &yaml.Node{Kind: yaml.MappingNode}
+	defaults := &yaml.Node{Kind: yaml.MappingNode}
 	for _, s := range c.settings() {
 		unset := s.value.Kind() == reflect.Pointer && s.value.IsNil()
 		unused := s.name == "data-dir" && c.InMemory
 		if s.path == "" || unset || unused {
 			continue
 		}
-		into, key := root, s.path
-		if group, rest, ok := strings.Cut(s.path, "."); ok {
-			if groups[group] == nil {
-				groups[group] = &yaml.Node{Kind: yaml.MappingNode}
-				root.Content = append(root.Content, scalar(group), groups[group])
-			}
-			into, key = groups[group], rest
-		}
+
 		value := valueNode(s.value)
-		if read[s.name] && !s.fileOnly {
+		if chosen[s.name+"-file"] && !s.fileOnly { // The secret was read from that file.
 			value = scalar("")
 		}
-		into.Content = append(into.Content, scalar(key), value)
+		if chosen[s.name] {
+			addNested(set, s.path, value)
+		} else { // With its whole path, a line is valid without its neighbors.
+			defaults.Content = append(defaults.Content, scalar(s.path), value)
+		}
 	}
-	enc := yaml.NewEncoder(w)
+
+	if err := writeMapping(w, "", set); err != nil {
+		return err
+	}
+	if _, err := io.WriteString(w, "# The other settings have their defaults:\n"); err != nil {
+		return err
+	}
+	return writeMapping(w, "# ", defaults)
+}
+
+// chosen returns the names of the settings that differ from their defaults. c must not be resolved.
+func (c Config) chosen() (map[string]bool, error) {
+	var defaults Config
+	if err := kong.ApplyDefaults(&defaults, Forms()...); err != nil {
+		return nil, fmt.Errorf("reading the defaults: %w", err)
+	}
+
+	names := make(map[string]bool)
+	fallbacks := defaults.settings()
+	for i, s := range c.settings() {
+		isCollection := s.value.Kind() == reflect.Slice || s.value.Kind() == reflect.Map
+		isEmpty := isCollection && s.value.Len() == 0
+		names[s.name] = !isEmpty && !reflect.DeepEqual(s.value.Interface(), fallbacks[i].value.Interface())
+	}
+	return names, nil
+}
+
+// addNested adds a setting to a mapping, below its group if its path has one.
+func addNested(root *yaml.Node, path string, value *yaml.Node) {
+	group, rest, nested := strings.Cut(path, ".")
+	if !nested {
+		root.Content = append(root.Content, scalar(path), value)
+		return
+	}
+
+	key, members := entryOf(root, flagName(group))
+	if key == nil {
+		members.Kind = yaml.MappingNode
+		root.Content = append(root.Content, scalar(group), members)
+	}
+	members.Content = append(members.Content, scalar(rest), value)
+}
+
+// writeMapping prints a mapping with a prefix on each line. It prints nothing for an empty one.
+func writeMapping(w io.Writer, prefix string, mapping *yaml.Node) error {
+	if len(mapping.Content) == 0 {
+		return nil
+	}
+
+	var text strings.Builder
+	enc := yaml.NewEncoder(&text)
 	enc.SetIndent(2)
-	if err := enc.Encode(root); err != nil {
+	if err := errors.Join(enc.Encode(mapping), enc.Close()); err != nil {
 		return fmt.Errorf("writing the configuration: %w", err)
 	}
-	return enc.Close()
+	for line := range strings.Lines(text.String()) {
+		if _, err := io.WriteString(w, prefix+line); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func valueNode(v reflect.Value) *yaml.Node {

@@ -24,7 +24,7 @@ func TestAnyTextIsPrintedAndReadBack(t *testing.T) {
 		want.Auth.Keys = Keys{{AccessKeyID: "A", Principal: text, Queues: []string{text}}}
 
 		var printed strings.Builder
-		testcheck.Must(t, want.WriteYAML(&printed))
+		testcheck.Must(t, want.WriteYAML(&printed, want))
 		var got struct {
 			Region string
 			Queues []Queue

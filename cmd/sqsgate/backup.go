@@ -20,7 +20,7 @@ const (
 // backupCommand copies the embedded store of a running server.
 type backupCommand struct {
 	client.AdminPort
-	Dir string `arg:"" help:"Directory for the backup, which must be empty or missing."`
+	Dir string `arg:"" form:"path" help:"Directory for the backup, which must be empty or missing."`
 }
 
 // Run downloads and verifies the backup.

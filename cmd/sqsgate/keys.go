@@ -81,14 +81,10 @@ func (c *keysAddCommand) Run(ctx context.Context, p *process) error {
 // nameRules converts the values of --queue or --topic to the items of a keys file.
 func nameRules(values []string) (rules []string) {
 	for _, value := range values {
-		switch {
-		case value == "", value == "*", strings.ContainsAny(value[len(value)-1:], "-_./@"):
-			rules = append(rules, value)
-		case strings.HasSuffix(value, "*"):
-			rules = append(rules, strings.TrimSuffix(value, "*"))
-		default:
-			rules = append(rules, api.ExactMark+value)
+		if api.NameRule(value).IsBare() {
+			value = api.ExactMark + value
 		}
+		rules = append(rules, value)
 	}
 	return rules
 }
@@ -174,11 +170,13 @@ func describeNames(k config.Key, list []string) string {
 
 	var values []string
 	for _, rule := range list {
-		value, exact := strings.CutPrefix(rule, api.ExactMark)
+		value, exact := api.NameRule(rule).Split()
 		if !exact && rule != "*" {
-			value += "*"
+			value += api.PrefixMark
 		}
-		values = append(values, value)
+		if !slices.Contains(values, value) {
+			values = append(values, value)
+		}
 	}
 	return listOrAll(values)
 }

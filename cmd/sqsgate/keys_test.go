@@ -82,6 +82,7 @@ func TestRejectedKeyEditsChangeNothing(t *testing.T) {
 		{valid, "add --queue=", "empty prefix"},
 		{valid, "add --queue=* --action=sns:Publish", "needs topics"},
 		{"keys: [{access_key_id: A, secret: hush, topics: ['=']}]\n...\n", "add", "a name must follow ="},
+		{"keys: [{access_key_id: A, secret: hush, queues: [orders]}]\n...\n", "add", `write "=orders" for only that name, or "orders*"`},
 		{valid, "add --action=", "is unknown"},
 		{valid, "add --action=Send", "is unknown"},
 		{valid, "revoke B", `no key "B"`},
@@ -123,7 +124,7 @@ func TestKeyCommandsKeepEveryRestrictionAndShowNoSecret(t *testing.T) {
 func TestKeysAddGrantsExactNamesAndPrefixes(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "keys.yaml")
-	const old = "keys: [{access_key_id: OLD, secret: hush, queues: [orders, '*']}, {access_key_id: GONE, secret: hush}]\n...\n"
+	const old = "keys: [{access_key_id: OLD, secret: hush, queues: [orders, orders*, '*']}, {access_key_id: GONE, secret: hush}]\n...\n"
 	testcheck.Must(t, os.WriteFile(path, []byte(old), 0o600))
 
 	for _, args := range []string{
@@ -144,9 +145,9 @@ func TestKeysAddGrantsExactNamesAndPrefixes(t *testing.T) {
 		got = append(got, fmt.Sprint(key.Queues, key.Topics, len(key.Actions)))
 	}
 	want := []string{
-		"[orders *] [] 0",
-		"[=orders =orders.fifo =a@b c d- e_ f. g/ h@ i-] [] 0",
-		"[*] [=news =news.fifo a b-] 0",
+		"[orders orders* *] [] 0",
+		"[=orders =orders.fifo =a@b c* d- e_ f. g/ h@ i-*] [] 0",
+		"[*] [=news =news.fifo a* b-] 0",
 		fmt.Sprint("[] [] ", len(config.Actions())),
 	}
 	if !slices.Equal(got, want) {

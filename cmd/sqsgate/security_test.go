@@ -79,7 +79,7 @@ func TestEveryRestrictionOfAKeyApplies(t *testing.T) {
 	t.Parallel()
 	keys := filepath.Join(t.TempDir(), "keys.yaml")
 	writeFile(t, keys, `keys:
-  - {access_key_id: SHOP, secret: hush, principal: shop, queues: [shop], topics: [news], limits: {queues: 1, request_bytes: 8MiB}}
+  - {access_key_id: SHOP, secret: hush, principal: shop, queues: [shop*], topics: [news*], limits: {queues: 1, request_bytes: 8MiB}}
   - {access_key_id: LISTER, secret: hush, actions: [ListQueues], limits: {requests_per_second: 2}}
 ...
 `)
@@ -124,6 +124,10 @@ func TestChangedKeysApplyWithoutARestart(t *testing.T) {
 
 		const rotated = "keys: [{access_key_id: NEW, secret: hush, limits: {requests_per_second: 1}}]\n"
 		replace(rotated, "1") // The end marker is missing.
+		g.wantAs("OLD", listQueues, "200")
+		g.wantAs("NEW", listQueues, unknown)
+
+		replace("keys: [{access_key_id: NEW, secret: hush, queues: [orders]}]\n...\n", "1") // The name could be a prefix.
 		g.wantAs("OLD", listQueues, "200")
 		g.wantAs("NEW", listQueues, unknown)
 
@@ -175,7 +179,7 @@ func TestAuditLogCoversEveryPortAndIsReopened(t *testing.T) {
 	wantResponse(t, p.sqsServer, formRequest(listQueues), "403")
 	wantResponse(t, p.adminServer, adminRequest("GET /api/queues", "X-Forwarded-For", "192.0.2.7"), "401")
 	wantResponse(t, p.adminServer, adminRequest("GET /ui/", "Authorization", "Bearer wrong"), "401")
-	writeFile(t, keys, "keys: [{access_key_id: B, secret: hush, queues: [q]}, {access_key_id: C, secret: hush}]\n...\n")
+	writeFile(t, keys, "keys: [{access_key_id: B, secret: hush, queues: [=q]}, {access_key_id: C, secret: hush}]\n...\n")
 	testcheck.Must(t, p.keys.reloadFile())
 	awaitRecords(t, path, "Start", "MissingAuthenticationToken", "/api/queues", "192.0.2.7", "/ui/", "RevokeKey", "ChangeKey", "AddKey")
 	if records := readFile(t, path); strings.Contains(records, "hush") {

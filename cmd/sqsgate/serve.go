@@ -16,7 +16,7 @@ type serveCommand struct {
 func (c *serveCommand) Run(ctx context.Context, p *process) error {
 	cfg, err := c.Resolved()
 	if err == nil {
-		err = p.rejectUnknownAuth(c.Auth)
+		err = p.rejectLeftOpen(c.Auth)
 	}
 	if err != nil {
 		p.warnOfIgnored(c.Auth)
@@ -26,9 +26,4 @@ func (c *serveCommand) Run(ctx context.Context, p *process) error {
 	return p.supervise(ctx, cfg, reread, func(ctx context.Context, log *slog.Logger, reloads <-chan config.Config) error {
 		return runServe(ctx, cfg, log, reloads)
 	})
-}
-
-// rejectUnknownAuth returns an error if a misspelled variable would leave a gateway open.
-func (p *process) rejectUnknownAuth(auth config.Auth) error {
-	return auth.RejectUnknown(p.unknownVariables(auth))
 }

@@ -16,6 +16,9 @@ type topicdCommand struct {
 // Run serves until a signal.
 func (c *topicdCommand) Run(ctx context.Context, p *process) error {
 	cfg, err := c.resolved()
+	if err == nil {
+		err = p.rejectLeftOpen(config.Auth{})
+	}
 	if err != nil {
 		p.warnOfIgnored(config.Auth{})
 		return err

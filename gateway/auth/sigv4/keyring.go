@@ -137,7 +137,10 @@ func (i Identity) Allows(action, queueName string) bool {
 
 // ListsQueue reports whether the key lists this very name for queues, as an exact name or as a prefix.
 func (i Identity) ListsQueue(name string) bool {
-	return i.key != nil && slices.ContainsFunc(i.key.Queues, func(rule string) bool { return strings.TrimPrefix(rule, api.ExactMark) == name })
+	return i.key != nil && slices.ContainsFunc(i.key.Queues, func(rule string) bool {
+		text, _ := api.NameRule(rule).Split()
+		return text == name
+	})
 }
 
 // AllowsTopic reports whether the holder may call an SNS action, such as "sns:Publish", on a topic.
