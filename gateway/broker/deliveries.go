@@ -138,6 +138,16 @@ func (b *Broker) topicReport(ctx context.Context, topic string) (*topics.Report,
 	return o.report, o.err
 }
 
+// topicProgress returns how far an SNS topic's subscriptions have got, or nil if its owner does not say.
+func (b *Broker) topicProgress(ctx context.Context, topic string) *topics.Progress {
+	anyMessage := []forward.Written{{}} // A report includes the progress only if the request names a message.
+	o := b.report(ctx, topic, &operation{kind: opReport, published: anyMessage})
+	if o.err != nil {
+		return nil
+	}
+	return o.report.Progress
+}
+
 // report runs topics.Service.Report at the gateway that owns an SNS topic.
 func (b *Broker) report(ctx context.Context, topic string, op *operation) outcome {
 	q, err := b.LookupTopic(ctx, topic)

@@ -69,10 +69,11 @@ type dispatcher struct {
 // cursor is the position of a subscription in a partition. dispatcher.mu guards it.
 type cursor struct {
 	*Entry
-	// The next two fields cache values derived from Entry. For a subscription that matches nothing, reading them from Entry
+	// The next three fields cache values derived from Entry. For a subscription that matches nothing, reading them from Entry
 	// for each batch would take most of the CPU time.
 	passes    bool // the filter is cheap enough for the dispatcher to apply
 	signature filter.Signature
+	filtersAt int64 // the first offset that the current filter applies to
 
 	offset int64 // all messages below this offset are processed
 	since  int64 // the cursor's timestamp in the next checkpoint (see delivery.since); 0 = none
@@ -292,9 +293,9 @@ func (d *dispatcher) dropPassed() {
 }
 
 // skips reports whether the filter policy matches no message of a chunk. It returns false if finding
-// out would be expensive.
+// out would be expensive, or would need replaced settings.
 func (c *cursor) skips(k *chunk) bool {
-	if !c.passes || k.removed {
+	if !c.passes || k.removed || k.from < c.filtersAt {
 		return false
 	}
 	for i := range k.publications {
@@ -350,6 +351,7 @@ func (d *dispatcher) refresh() {
 		cheapFilter := e.Settings.Filter != nil && e.Settings.Err == nil && e.Settings.PolicyBytes <= cheapPolicy
 		c.passes = !e.Held && cheapFilter
 		c.signature = e.Settings.Filter.Signature()
+		c.filtersAt = e.Settings.firstOffset(d.ID)
 		d.wake(c)
 	}
 

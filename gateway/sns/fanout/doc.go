@@ -7,7 +7,8 @@
 // A Topic is the follow.Follower of an SNS topic's consumer. It runs a dispatcher for each partition
 // (dispatcher.go). The dispatcher reads new messages, decodes them (decode.go), and skips the
 // subscriptions whose filter policies match none of them. Its read position is called the head.
-// A body is parsed once for all policies (shared_body.go).
+// A body is parsed once for all policies (shared_body.go). A message is handled by the settings under which it was
+// published, even if they have been replaced since (replaced.go).
 //
 // Each subscription with messages to deliver gets a worker (worker.go). The worker takes messages from
 // a cache (cache.go) or has them read again (catch_up.go). It decides each message's outcome, such as

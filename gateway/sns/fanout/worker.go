@@ -188,7 +188,8 @@ func (w *worker) planFrom(ctx context.Context, offset int64) (upto int64, err er
 	// whether filtering is expensive. If it is, start again with a slot of the filtering semaphore.
 	page, cached := budget.cache.get(&w.dispatcher.shelf, offset)
 	wasCostly := w.costly
-	w.costly = w.settings.Filter != nil && (!page.cheap || w.settings.PolicyBytes > cheapPolicy)
+	costlyFilter := w.settings.Filter != nil && (!page.cheap || w.settings.PolicyBytes > cheapPolicy)
+	w.costly = costlyFilter || offset < w.settings.firstOffset(w.partition) // A replaced filter may be costly too.
 	if w.costly && !wasCostly {
 		slots.Release(1)
 		return w.planFrom(ctx, offset)

@@ -42,8 +42,8 @@ func TestMalformedOrIsRejectedUnlessStoredOrDeclared(t *testing.T) {
 	})
 }
 
-// The backlog is cached with the values of the first policy's field.
-func TestChangedBodyFilterSeesItsFieldsInTheBacklog(t *testing.T) {
+// The backlog is cached with the values of the first policy's field, and later messages with those of the second.
+func TestEachBodyFilterSeesItsOwnFields(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
 		s.CreateQueue("slow/q", nil)
@@ -61,6 +61,6 @@ func TestChangedBodyFilterSeesItsFieldsInTheBacklog(t *testing.T) {
 		release()
 		s.Publish(topic, body(3, 1), body(1, 3))
 		testcheck.Elapse(time.Minute)
-		s.WantDrained("slow/q", body(1, 1), body(2, 1), body(3, 1))
+		s.WantDrained("slow/q", body(1, 1), body(1, 2), body(3, 1))
 	})
 }

@@ -136,7 +136,7 @@ func (s *Service) statuses(ctx context.Context, subs []catalog.Queue, report fun
 		sub := subscriptionOf(*q)
 		*out = Status{
 			ARN: sns.TopicARN(s.opts.Region, s.opts.Account, sub.Topic) + ":" + sub.ID, Consumer: q.Consumer,
-			Queue: sub.Queue, QueueExists: s.opts.Catalog.Has(sub.Queue), Attributes: orEmpty(q.Attributes),
+			Queue: sub.Queue, QueueExists: s.opts.Catalog.Has(sub.Queue), Attributes: orEmpty(sub.Attributes),
 			DeadLetterQueue: s.deadLetterQueue(q.Attributes),
 		}
 		if _, isCursor := s.CursorOf(sub.Topic, sub.Queue); !isCursor {

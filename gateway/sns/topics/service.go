@@ -49,6 +49,8 @@ type Options struct {
 
 	// Report fetches the statuses of a topic's subscriptions from the gateway that owns the topic.
 	Report func(ctx context.Context, topic string) (*Report, error)
+	// Progress fetches the progress of a topic's subscriptions from that gateway. It returns nil after an error.
+	Progress func(ctx context.Context, topic string) *Progress
 	// DeliveryBytes bounds the memory of all deliveries; 0 = fanout.DefaultBytes.
 	DeliveryBytes int64
 	// Access decides whether a queue's access policy lets an SNS topic deliver to it.

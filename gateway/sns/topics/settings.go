@@ -29,7 +29,7 @@ func (s *Service) settingsOf(q *catalog.Queue) *fanout.Settings {
 	o := &s.opts
 	parsed, err := sns.SubscriptionSettingsOf(q.Attributes)
 	arn := sns.TopicARN(o.Region, o.Account, sub.Topic)
-	return &fanout.Settings{
+	settings := &fanout.Settings{
 		Subscription: notification.Subscription{
 			ARN: arn + ":" + sub.ID, TopicARN: arn, FIFO: q.FIFO, Raw: parsed.Raw, Filter: parsed.Filter,
 			Endpoint: o.PublicURL, Encodings: o.Encodings,
@@ -39,4 +39,22 @@ func (s *Service) settingsOf(q *catalog.Queue) *fanout.Settings {
 		ExpiredBefore: q.ExpiredBefore, RetentionRaised: q.RetentionRaised, Restores: q.Restores,
 		PolicyBytes: len(q.Attributes[sns.AttrFilterPolicy]), Err: err,
 	}
+	settings.Replaced = replacedSettings(settings, historyOf(q.Attributes))
+	return settings
+}
+
+// replacedSettings parses a history. It omits invalid settings, so that their messages get the later ones.
+func replacedSettings(current *fanout.Settings, h history) (list []fanout.Replaced) {
+	for _, r := range h {
+		parsed, err := sns.SubscriptionSettingsOf(r.Attributes)
+		if err != nil {
+			continue
+		}
+
+		former := *current
+		former.Filter = parsed.Filter
+		former.PolicyBytes = len(r.Attributes[sns.AttrFilterPolicy])
+		list = append(list, fanout.Replaced{Settings: &former, Ends: r.Ends})
+	}
+	return list
 }

@@ -21,7 +21,7 @@ type Subscription struct {
 
 func subscriptionOf(q catalog.Queue) Subscription {
 	topic, queue := entry.Split(q.Name)
-	return Subscription{ID: entry.ID(q.Consumer), Topic: topic, Queue: queue, Attributes: q.Attributes}
+	return Subscription{ID: entry.ID(q.Consumer), Topic: topic, Queue: queue, Attributes: withoutHistory(q.Attributes)}
 }
 
 // Cursor returns the subscription's pagination key for [Service.Subscriptions].
@@ -130,8 +130,8 @@ func (s *Service) SubscribedBy(queue string) (topics []string) {
 	return slices.Compact(topics)
 }
 
-// UpdateSubscription sets the attributes that the callback returns. An empty value removes an attribute. The new
-// settings apply to every message that is not delivered yet.
+// UpdateSubscription sets the attributes that the callback returns. An empty value removes an attribute. Messages that
+// were published before the call keep their filter policy.
 func (s *Service) UpdateSubscription(ctx context.Context, topic, id string, change func(Subscription) (map[string]string, error)) (Subscription, error) {
 	sub, err := s.Subscription(ctx, topic, id)
 	if err != nil {
@@ -142,6 +142,8 @@ func (s *Service) UpdateSubscription(ctx context.Context, topic, id string, chan
 		return Subscription{}, err
 	}
 	defer unlock()
+	offsets, stop := s.prefetchOffsets(ctx, topic)
+	defer stop()
 
 	var undo func() error // set if the subscription gets a dead-letter queue
 	q, err := s.opts.Catalog.Update(ctx, sub.entryName(), func(q catalog.Queue) (map[string]string, error) {
@@ -150,6 +152,9 @@ func (s *Service) UpdateSubscription(ctx context.Context, topic, id string, chan
 			return nil, catalog.ErrNotFound // a newer subscription of the same queue has replaced this subscription
 		}
 		set, err := change(now)
+		if err == nil {
+			set, err = s.withHistory(ctx, &q, set, offsets)
+		}
 		if err != nil || s.deadLetterQueue(set) == "" {
 			return set, err
 		}

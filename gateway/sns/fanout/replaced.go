@@ -1,0 +1,29 @@
+package fanout
+
+// Replaced holds settings that a subscription had before a change. They still apply to the messages that were published
+// under them.
+type Replaced struct {
+	*Settings
+	// Ends holds, by partition, the offset after the last of these messages.
+	Ends map[int64]int64
+}
+
+// settingsOf returns the settings under which a message was published.
+func (d *delivery) settingsOf(p *Publication) *Settings {
+	if p.Offset < d.replacedBelow {
+		for _, r := range d.settings.Replaced {
+			if p.Offset < r.Ends[d.partition] {
+				return r.Settings
+			}
+		}
+	}
+	return d.settings
+}
+
+// firstOffset returns the offset from which no replaced settings apply to the messages of a partition.
+func (s *Settings) firstOffset(partition int64) (first int64) {
+	for _, r := range s.Replaced {
+		first = max(first, r.Ends[partition])
+	}
+	return first
+}

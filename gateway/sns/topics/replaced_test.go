@@ -1,0 +1,175 @@
+package topics_test
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
+	"sqsgate/internal/testing/teststack"
+	"sqsgate/topicd"
+)
+
+// These tests change a subscription's settings while it has undelivered messages.
+
+func setRequest(s *teststack.Stack, arn, name, value string) *http.Request {
+	return s.SNSRequest("SetSubscriptionAttributes", "SubscriptionArn", arn, "AttributeName", name, "AttributeValue", value)
+}
+
+// onlyVersion returns a filter policy for the bodies of event.
+func onlyVersion(version int) string { return fmt.Sprintf(`{"version":[%d]}`, version) }
+
+// event returns a body that names its version, and the version that the filter accepts when it is published.
+func event(version, accepted int) string {
+	return fmt.Sprintf(`{"version":%d,"accepted":%d}`, version, accepted)
+}
+
+func subscribeToVersion(s *teststack.Stack, name string, version int) string {
+	return subscribeNew(s, name, "FilterPolicyScope", "MessageBody", "FilterPolicy", onlyVersion(version))
+}
+
+func TestBacklogKeepsItsFiltersAcrossSplitsAndARestart(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"t", "t.fifo"} {
+		synctest.Test(t, func(t *testing.T) {
+			server := testserver.Start(t, topicd.Options{Latency: latency})
+			s := teststack.New(t, teststack.Options{SharedServer: server, Log: new(testcheck.Log)})
+			arn := subscribeToVersion(s, name, 0)
+			restore := s.RejectWriteSessions(name)
+
+			var want []string
+			for accepted := range 3 {
+				publishEach(s, name, event(0, accepted), event(1, accepted), event(2, accepted))
+				want = append(want, event(accepted, accepted))
+				testcheck.Elapse(time.Minute)
+
+				began := time.Now()
+				s.WantSNS(setRequest(s, arn, "FilterPolicy", onlyVersion(accepted+1)), "200")
+				if took := time.Since(began); took > 10*latency {
+					t.Errorf("%s: the change took %v", name, took)
+				}
+				if accepted == 1 {
+					testcheck.Must(t, s.Control.Split(teststack.StateRoot+"/sns/"+name, 0))
+				}
+			}
+			publishEach(s, name, event(2, 3), event(3, 3))
+
+			testcheck.Must(t, s.Consumer.Close(t.Context()))
+			restore()
+			s = s.Restart(t, server)
+			testcheck.Elapse(time.Minute)
+			wantArrived(s, name, append(want, event(3, 3))...)
+		})
+	}
+}
+
+func TestFilterOfAnUnreadMessageIsKeptThroughAnyGateway(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := teststack.NewFleet(t, teststack.FleetOptions{Latency: latency, Log: new(testcheck.Log)}, "a", "b")
+		arn := subscribeToVersion(f.All[0].Stack, "t", 0)
+		testcheck.Elapse(time.Second)
+		defer f.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if p.Direction != topicd.FromClient && p.Method == "StreamRead" && p.Path == teststack.StateRoot+"/sns/t" {
+				return topicd.Fault{Delay: time.Second}
+			}
+			return topicd.Fault{}
+		})()
+
+		var want []string
+		for accepted := range 4 {
+			publisher, admin := f.All[accepted%2], f.All[accepted/2]
+			publishEach(publisher.Stack, "t", event(accepted, accepted), event(accepted+1, accepted))
+			want = append(want, event(accepted, accepted))
+			admin.WantSNS(setRequest(admin.Stack, arn, "FilterPolicy", onlyVersion(accepted+1)), "200")
+		}
+		testcheck.Elapse(time.Minute)
+		wantArrived(f.All[0].Stack, "t", want...)
+	})
+}
+
+func TestReplacedSettingsAreHidden(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		arn := subscribeToVersion(s, "t", 1)
+		defer s.RejectWriteSessions("t")()
+		publishEach(s, "t", event(1, 1))
+		keys := func() []string { return s.CallSNS("GetSubscriptionAttributes", "SubscriptionArn", arn).Texts["key"] }
+		before, shown := keys(), len(s.SubscriptionStatus("t", "t").Attributes)
+
+		s.WantSNS(setRequest(s, arn, "FilterPolicy", onlyVersion(2)), "200")
+		if after := keys(); !slices.Equal(after, before) {
+			t.Errorf("the attributes are %q, want %q", after, before)
+		}
+		if got := s.SubscriptionStatus("t", "t").Attributes; len(got) != shown {
+			t.Errorf("the admin API shows %v", got)
+		}
+		s.WantSNS(setRequest(s, arn, "YdbReplacedSettings", ""), "400 InvalidParameter")
+	})
+}
+
+func TestChangeIsRefusedWhileTooManySettingsAreInUse(t *testing.T) {
+	t.Parallel()
+	for padding, fitting := range map[int]int{0: 32, 100 << 10: 2} {
+		teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+			policy := func(version int) string {
+				return fmt.Sprintf(`{"version":[%d,"%s"]}`, version, strings.Repeat("x", padding))
+			}
+			arn := subscribeNew(s, "t", "FilterPolicyScope", "MessageBody", "FilterPolicy", policy(0))
+			restore := s.RejectWriteSessions("t")
+
+			var want []string
+			for version := range fitting {
+				want = append(want, event(version, version))
+				publishEach(s, "t", want[version])
+				s.WantSNS(setRequest(s, arn, "FilterPolicy", policy(-1)), "200") // Nothing is published under this one.
+				s.WantSNS(setRequest(s, arn, "FilterPolicy", policy(version+1)), "200")
+			}
+			want = append(want, event(fitting, fitting))
+			publishEach(s, "t", want[fitting])
+			s.WantSNS(setRequest(s, arn, "FilterPolicy", policy(-1)), "400 InvalidParameter Invalid parameter: the subscription has not yet delivered")
+			s.WantSNS(setRequest(s, arn, "MessageRetentionPeriod", "600"), "200")
+
+			restore()
+			testcheck.Elapse(time.Minute)
+			s.WantSNS(setRequest(s, arn, "FilterPolicy", policy(-1)), "200")
+			wantArrived(s, "t", want...)
+		})
+	}
+}
+
+// The failing subscription keeps the topic's committed offset at 0.
+func TestFilterCanBeChangedInALoopBesideAFailingSubscription(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := distantStack(t)
+		arn := subscribeToVersion(s, "t", 0)
+		s.CreateQueue("failing", nil)
+		s.CallSNS("Subscribe", teststack.SubscribeParams("t", "failing")...)
+		defer s.RejectWriteSessions("failing")()
+
+		var want []string
+		var changing time.Duration
+		const rounds = 100
+		for version := range rounds {
+			want = append(want, event(version, version))
+			publishEach(s, "t", want[version])
+			began := time.Now()
+			s.WantSNS(setRequest(s, arn, "FilterPolicy", onlyVersion(version+1)), "200")
+			changing += time.Since(began)
+		}
+		testcheck.Elapse(time.Second)
+		wantArrived(s, "t", want...)
+
+		began := time.Now()
+		s.WantSNS(setRequest(s, arn, "DeliveryPolicy", `{"a":1}`), "200")
+		if other := time.Since(began); changing/rounds > other+latency/2 {
+			t.Errorf("a change of the filter took %v, and that of another attribute %v", changing/rounds, other)
+		}
+	})
+}
