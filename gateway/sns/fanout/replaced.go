@@ -27,3 +27,16 @@ func (s *Settings) firstOffset(partition int64) (first int64) {
 	}
 	return first
 }
+
+// format gives a step its record for the subscribed queue, or the reason why there is none. A message keeps the format
+// under which it was published, unless the queue rejects that.
+func (d *delivery) format(p *Publication, to *Target, s *step) {
+	published := d.settingsOf(p)
+	if published.Raw != d.settings.Raw && !d.rejected[p.Offset].formerFormat {
+		s.record, s.reason = published.Record(d.numbered(p), to.Queue)
+		s.former = s.reason == nil
+	}
+	if !s.former {
+		s.record, s.reason = d.settings.Record(d.numbered(p), to.Queue)
+	}
+}

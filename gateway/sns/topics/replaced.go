@@ -34,7 +34,7 @@ var errHistoryFull = fmt.Errorf("%w: the subscription has not yet delivered the 
 
 // rememberedAttributes returns the attributes that keep their value for the messages that precede a change.
 func rememberedAttributes() []string {
-	return []string{sns.AttrFilterPolicy, sns.AttrFilterPolicyScope}
+	return []string{sns.AttrFilterPolicy, sns.AttrFilterPolicyScope, sns.AttrRaw}
 }
 
 // replaced holds former settings of a subscription.

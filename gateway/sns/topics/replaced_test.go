@@ -1,6 +1,7 @@
 package topics_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsgate/codec"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/testing/teststack"
@@ -172,4 +174,61 @@ func TestFilterCanBeChangedInALoopBesideAFailingSubscription(t *testing.T) {
 			t.Errorf("a change of the filter took %v, and that of another attribute %v", changing/rounds, other)
 		}
 	})
+}
+
+func TestBacklogKeepsItsFormatUnlessTheQueueRejectsIt(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		arn := subscribeNew(s, "t")
+		topic, err := s.SNS().Topic(t.Context(), "t")
+		testcheck.Must(t, err)
+		publish := func(body string, attributes int) {
+			m := codec.Message{Body: []byte(body)}
+			for _, name := range teststack.Numbers(10, 10+attributes) {
+				m.Attributes = append(m.Attributes, codec.Attribute{Name: "a" + name, DataType: "String", Value: []byte("v")})
+			}
+			s.PublishMessages(topic, m)
+		}
+
+		restore := s.RejectWriteSessions("t")
+		publish("raw", 0)
+		publish("repaired", 11)
+		s.WantSNS(setRequest(s, arn, "RawMessageDelivery", "false"), "200")
+		publish("wrapped", 0)
+		publish("crowded", 11)
+		testcheck.Elapse(time.Minute)
+
+		s.WantSNS(setRequest(s, arn, "RawMessageDelivery", "true"), "200")
+		publish("raw again", 0)
+		s.WantSNS(setRequest(s, arn, "RawMessageDelivery", "false"), "200")
+		testcheck.Elapse(time.Minute)
+		restore()
+		testcheck.Elapse(time.Minute)
+		wantFormats(s, "t", "raw", "notification of repaired", "notification of wrapped", "notification of crowded", "raw again")
+
+		restore = s.RejectWriteSessions("t")
+		publish("blocking", 0)
+		testcheck.Elapse(time.Second)
+		publish("crowded", 11)
+		s.WantSNS(setRequest(s, arn, "RawMessageDelivery", "true"), "200")
+		testcheck.Elapse(time.Minute)
+		restore()
+		testcheck.Elapse(time.Minute)
+		wantFormats(s, "t", "notification of blocking", "notification of crowded")
+	})
+}
+
+// wantFormats drains a queue, and compares its raw messages and notifications in any order.
+func wantFormats(s *teststack.Stack, queue string, want ...string) {
+	s.T.Helper()
+	got := s.Drain(queue)
+	for i, body := range got {
+		var notification struct{ Message string }
+		if json.Unmarshal([]byte(body), &notification) == nil {
+			got[i] = "notification of " + notification.Message
+		}
+	}
+	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+		s.T.Errorf("%s has got %q, want %q", queue, got, want)
+	}
 }

@@ -52,6 +52,7 @@ func replacedSettings(current *fanout.Settings, h history) (list []fanout.Replac
 		}
 
 		former := *current
+		former.Raw = parsed.Raw
 		former.Filter = parsed.Filter
 		former.PolicyBytes = len(r.Attributes[sns.AttrFilterPolicy])
 		list = append(list, fanout.Replaced{Settings: &former, Ends: r.Ends})

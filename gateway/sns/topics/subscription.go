@@ -131,7 +131,7 @@ func (s *Service) SubscribedBy(queue string) (topics []string) {
 }
 
 // UpdateSubscription sets the attributes that the callback returns. An empty value removes an attribute. Messages that
-// were published before the call keep their filter policy.
+// were published before the call keep their filter policy and their format.
 func (s *Service) UpdateSubscription(ctx context.Context, topic, id string, change func(Subscription) (map[string]string, error)) (Subscription, error) {
 	sub, err := s.Subscription(ctx, topic, id)
 	if err != nil {
