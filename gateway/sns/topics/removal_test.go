@@ -16,7 +16,6 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway"
-	"sqsgate/gateway/broker/forward"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/testing/teststack"
@@ -99,51 +98,28 @@ func slowDown(s *teststack.Stack, queue string, delay time.Duration) (undo func(
 	})
 }
 
-// hideProgress makes each topic's owner report as release 0.18 does. It renames the field of the published offsets in the
-// requests for all statuses, so that the owner ignores it.
-func hideProgress(f *teststack.Fleet) {
-	f.OnPeer.Store(new(teststack.PeerFilter(func(_ *teststack.FleetMember, _ string, request []byte) error {
-		var op forward.Operation
-		_, err := op.UnmarshalMsg(request)
-		if err == nil && op.Target == 0 && len(op.Wrote) > 0 && len(op.Messages) == 0 && op.Max == 0 {
-			request[bytes.LastIndex(request, []byte("\xa1w"))+1] = '?'
-		}
-		return nil
-	})))
-}
-
 func TestRemovalFirstDeliversThroughAnyGateway(t *testing.T) {
-	t.Parallel()
-	for _, oldOwner := range []bool{false, true} {
-		t.Run(fmt.Sprint("old owner ", oldOwner), func(t *testing.T) {
-			t.Parallel()
-			forEachRemoval(t, func(t *testing.T, remove removal) {
-				f := teststack.NewFleet(t, teststack.FleetOptions{Latency: latency, Log: new(testcheck.Log)}, "a", "b")
-				if oldOwner {
-					hideProgress(f)
-				}
-				for i, name := range []string{"t0", "t1", "t2.fifo", "t3.fifo"} {
-					arn := subscribeNew(f.All[0].Stack, name)
-					undo := slowDown(f.All[0].Stack, name, 1500*time.Millisecond) // The subscription lags, so a short poll would not wait for it.
-					owner, other := f.SubscriptionOwner(name, name)
-					gateways := []*teststack.Stack{owner.Stack, other.Stack}
-
-					publishEach(gateways[i%2], name, "1", "2", "2b")
-					gateways[1-i%2].WantSNS(remove(gateways[1-i%2], arn), "200")
-					undo()
-					wantArrived(owner.Stack, name, "1", "2", "2b")
-				}
-			})
-		})
-	}
-}
-
-// A lag does not include the messages that the owner has not read.
-func TestRemovalWaitsForAnOldOwnerToRead(t *testing.T) {
 	t.Parallel()
 	forEachRemoval(t, func(t *testing.T, remove removal) {
 		f := teststack.NewFleet(t, teststack.FleetOptions{Latency: latency, Log: new(testcheck.Log)}, "a", "b")
-		hideProgress(f)
+		for i, name := range []string{"t0", "t1", "t2.fifo", "t3.fifo"} {
+			arn := subscribeNew(f.All[0].Stack, name)
+			undo := slowDown(f.All[0].Stack, name, 1500*time.Millisecond) // The subscription lags, so a short poll would not wait for it.
+			owner, other := f.SubscriptionOwner(name, name)
+			gateways := []*teststack.Stack{owner.Stack, other.Stack}
+
+			publishEach(gateways[i%2], name, "1", "2", "2b")
+			gateways[1-i%2].WantSNS(remove(gateways[1-i%2], arn), "200")
+			undo()
+			wantArrived(owner.Stack, name, "1", "2", "2b")
+		}
+	})
+}
+
+func TestRemovalWaitsForTheOwnerToRead(t *testing.T) {
+	t.Parallel()
+	forEachRemoval(t, func(t *testing.T, remove removal) {
+		f := teststack.NewFleet(t, teststack.FleetOptions{Latency: latency, Log: new(testcheck.Log)}, "a", "b")
 		arn := subscribeNew(f.All[0].Stack, "t")
 		_, other := f.SubscriptionOwner("t", "t")
 		testcheck.Elapse(time.Second)
@@ -363,38 +339,30 @@ func TestRemovalAfterCatchingUpIsNoRetry(t *testing.T) {
 
 func TestContinuingPublishersDoNotPreventARemoval(t *testing.T) {
 	t.Parallel()
-	for _, oldOwner := range []bool{false, true} {
-		t.Run(fmt.Sprint("old owner ", oldOwner), func(t *testing.T) {
-			t.Parallel()
-			forEachRemoval(t, func(t *testing.T, remove removal) {
-				f := teststack.NewFleet(t, teststack.FleetOptions{Latency: latency, Log: new(testcheck.Log)}, "a", "b")
-				if oldOwner {
-					hideProgress(f)
-				}
-				const backlog = 18
-				arn, publishLarge := backlogged(f.All[0].Stack)
-				owner, other := f.SubscriptionOwner("t", "t")
-				publishLarge(backlog)
+	forEachRemoval(t, func(t *testing.T, remove removal) {
+		f := teststack.NewFleet(t, teststack.FleetOptions{Latency: latency, Log: new(testcheck.Log)}, "a", "b")
+		const backlog = 18
+		arn, publishLarge := backlogged(f.All[0].Stack)
+		owner, other := f.SubscriptionOwner("t", "t")
+		publishLarge(backlog)
 
-				// These messages come faster than the queue takes them.
-				ctx, stop := context.WithCancel(t.Context())
-				var publishing sync.WaitGroup
-				defer publishing.Wait()
-				defer stop()
-				publishing.Go(func() {
-					for teststack.Sleep(ctx, 700*time.Millisecond) {
-						owner.DoSNS(owner.SNSRequest("Publish", "TopicArn", teststack.TopicARNPrefix+"t", "Message", strings.Repeat("y", 64<<10), "MessageGroupId", "g"))
-					}
-				})
-
-				retryRemoval(other.Stack, remove, arn)
-				stop()
-				if got := len(f.StoredBodies("/local/t")); got < backlog {
-					t.Errorf("%d messages have arrived, want the %d that preceded the first call", got, backlog)
-				}
-			})
+		// These messages come faster than the queue takes them.
+		ctx, stop := context.WithCancel(t.Context())
+		var publishing sync.WaitGroup
+		defer publishing.Wait()
+		defer stop()
+		publishing.Go(func() {
+			for teststack.Sleep(ctx, 700*time.Millisecond) {
+				owner.DoSNS(owner.SNSRequest("Publish", "TopicArn", teststack.TopicARNPrefix+"t", "Message", strings.Repeat("y", 64<<10), "MessageGroupId", "g"))
+			}
 		})
-	}
+
+		retryRemoval(other.Stack, remove, arn)
+		stop()
+		if got := len(f.StoredBodies("/local/t")); got < backlog {
+			t.Errorf("%d messages have arrived, want the %d that preceded the first call", got, backlog)
+		}
+	})
 }
 
 func TestRemovalDoesNotTrustAReplacedFilter(t *testing.T) {

@@ -15,7 +15,7 @@ type Report struct {
 	LagError string                    `json:"lag_error,omitempty"`
 	// Wrote holds the last offsets that one subscription has written to its queue, by partition.
 	Wrote map[int64]int64 `json:"wrote,omitempty"`
-	// Progress accompanies Statuses if the request names published messages. Release 0.18 sends none.
+	// Progress accompanies Statuses if the request names published messages.
 	Progress *Progress `json:"progress,omitempty"`
 }
 
