@@ -76,14 +76,19 @@ type listPublications func(ctx context.Context, source *Queue) ([]forward.Writte
 
 // unfinishedPublications returns the last offset of each partition of an SNS topic that has uncommitted messages. It
 // asks the topic server, and so covers messages published through any gateway.
-func (b *Broker) unfinishedPublications(ctx context.Context, source *Queue) (last []forward.Written, err error) {
+func (b *Broker) unfinishedPublications(ctx context.Context, source *Queue) ([]forward.Written, error) {
 	described, err := b.describe(ctx, source)
+	return lastUncommitted(described), err
+}
+
+// lastUncommitted returns the last offset of each partition that has uncommitted messages.
+func lastUncommitted(described []forward.Offsets) (last []forward.Written) {
 	for _, p := range described {
 		if p.End > max(p.Start, p.Committed) {
 			last = append(last, forward.Written{Partition: p.Partition, Offset: p.End - 1})
 		}
 	}
-	return last, err
+	return last
 }
 
 // awaitTopics runs awaitTopic for each topic that a queue is subscribed to.

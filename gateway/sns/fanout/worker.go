@@ -146,7 +146,7 @@ func (w *worker) next(ctx context.Context) (entry *Entry, offset int64, skipping
 // such as rereading them or waiting for memory. It returns the new offset of the cursor.
 func (w *worker) attempt(ctx context.Context, offset int64) (int64, error) {
 	if w.settings.Err != nil {
-		return offset, w.settings.Err
+		return offset, settingsError{w.settings.Err}
 	}
 	defer func() { clear(w.steps) }()
 	w.limitWait(ctx)

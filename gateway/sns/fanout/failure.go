@@ -1,0 +1,27 @@
+package fanout
+
+import (
+	"errors"
+
+	"sqsgate/internal/ydb"
+	"sqsgate/partition"
+)
+
+// settingsError wraps Settings.Err.
+type settingsError struct{ error }
+
+// noteFailure adds the error of the last attempt to a status.
+func (s *Status) noteFailure(err error) {
+	s.Failure = err.Error()
+	s.Temporary = !needsOperator(err)
+	s.DiskFull = ydb.DiskFull(err)
+}
+
+// needsOperator reports whether a subscription will stay stalled until somebody changes a setting or a permission. An
+// unknown error counts as temporary, because a removal discards the backlog of such a subscription.
+func needsOperator(err error) bool {
+	if denied, ok := errors.AsType[*deniedError](err); ok {
+		return !denied.deadLetters
+	}
+	return errors.As(err, new(settingsError)) || errors.Is(err, ydb.ErrHidden) || partition.IsLasting(err)
+}
