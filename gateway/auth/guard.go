@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
@@ -138,7 +139,7 @@ func (g *Guard) Delivery(topicARN string, q *catalog.Queue) fanout.Access {
 		return fanout.Access{}
 	}
 
-	v := g.decideDelivery(topicARN, q)
+	v := g.decideDelivery(topicARN, q, g.opts.Now())
 	switch {
 	case v.allowed && g.preview != nil:
 		return g.previewDelivery(topicARN, q)
@@ -148,21 +149,22 @@ func (g *Guard) Delivery(topicARN string, q *catalog.Queue) fanout.Access {
 	}
 
 	queue := q.Name
-	return fanout.Access{Enforced: true, Denial: errors.New(v.reason), Report: func() {
+	deniedAt := func(t time.Time) bool { return !g.decideDelivery(topicARN, q, t).allowed }
+	return fanout.Access{Enforced: true, Denial: errors.New(v.reason), DeniedAt: deniedAt, Report: func() {
 		if g.report("delivery", v) {
 			g.opts.Audit.Record(audit.Event{Action: "SendMessage", Outcome: audit.Denied, Resource: queue, Principal: topicARN, Policy: v.reason})
 		}
 	}}
 }
 
-func (g *Guard) decideDelivery(topicARN string, q *catalog.Queue) verdict {
+func (g *Guard) decideDelivery(topicARN string, q *catalog.Queue, at time.Time) verdict {
 	covered := coversNothing
 	if g.opts.Policies == ModeDeny {
 		covered = coversAll
 	}
 	return g.decide(&policy.Request{
 		Action: "sqs:SendMessage", Service: "sns.amazonaws.com", SourceARN: topicARN,
-		Account: g.opts.Account, Region: g.opts.Region, Time: g.opts.Now(), Secure: true,
+		Account: g.opts.Account, Region: g.opts.Region, Time: at, Secure: true,
 	}, q, covered, oneResource)
 }
 

@@ -58,7 +58,10 @@ func (b *Broker) catalogOptions() catalog.Options {
 	o.Database = b.Database
 	o.Clock = b.Clock
 	o.Journals = journals{b}
-	o.OnChange = b.queueChanged
+	o.OnChange = func(q catalog.Queue, deleted bool) {
+		b.Topics.QueueChanged(&q, deleted)
+		b.queueChanged(q, deleted)
+	}
 	o.OnSNSChange = func(q catalog.Queue, deleted bool) { b.Topics.Changed(q, deleted) }
 	o.Deleting = b.BroadcastCatalog
 	o.PathsFreed = conn.ResumeCreates

@@ -10,5 +10,5 @@
 //
 // One goroutine (service.go) starts the consumers. It runs only while there are subscriptions. Service.mu guards the
 // maps of running deliveries, and is not held during I/O. Service.targets serializes the subscription changes that
-// could create a delivery loop. No lock is taken while queues.mu is held.
+// could create a delivery loop. No lock is taken while queues.mu or policyChanges.mu is held.
 package topics

@@ -20,9 +20,11 @@ const absentFor = 10 * time.Second
 type Access func(topicARN string, q *catalog.Queue) fanout.Access
 
 type queues struct {
-	catalog  *catalog.Catalog
-	access   Access
-	topicARN string
+	catalog      *catalog.Catalog
+	access       Access
+	policies     *policyChanges
+	subscription uint64 // its incarnation
+	topicARN     string
 	// These limit the rate at which all subscriptions look up missing queues again. Subscriptions with a dead-letter queue
 	// use urgentRechecks, so that they do not wait behind those that would only drop their messages.
 	rechecks, urgentRechecks *rechecks
@@ -84,7 +86,7 @@ func (c *queues) find(ctx context.Context, name string) (*fanout.Target, error) 
 	if q.ReceiveOnly() { // The queue was created after the subscription.
 		return nil, nil
 	}
-	return &fanout.Target{
+	target := &fanout.Target{
 		Name:       q.Name,
 		Topic:      q.Topic,
 		WriteSpeed: int(api.QueueInt(q.Attributes, api.AttrPartitionWriteSpeedBytes)),
@@ -93,7 +95,12 @@ func (c *queues) find(ctx context.Context, name string) (*fanout.Target, error) 
 			FIFO:         q.FIFO,
 			DelaySeconds: int(api.QueueInt(q.Attributes, api.AttrDelaySeconds)),
 		},
-	}, nil
+	}
+	if target.Denial != nil {
+		onPath, _ := c.catalog.Cached(pathOf(q.Name)) // Its policy can deny the delivery too.
+		target.PolicyChanged = c.policies.latest(c.subscription, &q, &onPath)
+	}
+	return target, nil
 }
 
 // isNoQueue reports whether an error of catalog.SNS.Target means that the queue does not exist.

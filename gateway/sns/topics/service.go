@@ -72,7 +72,8 @@ type Service struct {
 	changes  chan struct{} // signals that an entry has changed
 	due      dueTopics
 
-	targets *semaphore.Weighted // see lockTargets
+	targets  *semaphore.Weighted // see lockTargets
+	policies *policyChanges
 
 	rechecks, urgentRechecks *rechecks // see queues
 	converter                *converter
@@ -87,6 +88,7 @@ type Service struct {
 // Catalog.Run, and the deliveries end when the Consumer is closed.
 func New(o Options) *Service {
 	s := &Service{opts: o, entries: o.Catalog.SNS(), changes: make(chan struct{}, 1), targets: semaphore.NewWeighted(1)}
+	s.policies = newPolicyChanges()
 	s.budget = fanout.NewBudget(cmp.Or(o.DeliveryBytes, fanout.DefaultBytes))
 	hasQueue := func(name string) bool { return s.opts.Catalog.SNS().HasQueue(name) }
 	s.rechecks = newRechecks(hasQueue)
@@ -101,10 +103,16 @@ func New(o Options) *Service {
 	return s
 }
 
+// QueueChanged is called by the goroutine that follows the catalog's log, for every change of a queue.
+func (s *Service) QueueChanged(q *catalog.Queue, deleted bool) { s.policies.noteQueue(q, deleted) }
+
 // Changed is catalog.Options.OnSNSChange. It is called by the goroutine that follows the catalog's log, for
 // every change of an SNS topic or subscription.
 func (s *Service) Changed(q catalog.Queue, deleted bool) {
 	name, isTopic := NameOf(q.Name)
+	if !isTopic {
+		s.policies.noteSubscription(q.Incarnation, deleted, s.opts.Catalog.Ready() == nil)
+	}
 	if isTopic && q.FIFO && !deleted { // a new deduplication scope must apply to the next publication
 		s.opts.Consumer.Configure(s.Spec(new(topicOf(q))))
 		s.configureOwnConsumers(name)

@@ -16,6 +16,8 @@ func (s *Service) newSubscription(q *catalog.Queue) *fanout.Subscription {
 	targets := &queues{
 		catalog:        s.opts.Catalog,
 		access:         s.opts.Access,
+		policies:       s.policies,
+		subscription:   q.Incarnation,
 		topicARN:       sns.TopicARN(s.opts.Region, s.opts.Account, sub.Topic),
 		rechecks:       s.rechecks,
 		urgentRechecks: s.urgentRechecks,
