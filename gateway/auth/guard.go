@@ -177,3 +177,6 @@ func (g *Guard) report(kind string, v verdict) (logged bool) {
 	g.opts.Logger.Warn("policy denies access", slog.String("kind", kind), slog.String("effect", v.effect()), slog.String("reason", v.reason))
 	return true
 }
+
+// AreApplied reports whether policies can deny anything, which they can in every mode but "off".
+func (p *Policies) AreApplied() bool { return p.opts.Policies != ModeOff }

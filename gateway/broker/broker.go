@@ -40,6 +40,8 @@ type Options struct {
 	NoDeliveries    bool
 	// DeliveryAccess applies queue policies to SNS deliveries.
 	DeliveryAccess topics.Access
+	// PolicyPending is topics.Options.PolicyPending.
+	PolicyPending func(queue string) bool
 	// BeforeOpening, if set, applies the MessageRetentionPeriod from the configuration file before a queue on an existing
 	// topic is first read (see catalog.Catalog.OnlyFound). It reports whether the queue may be loaded because of the
 	// file's value. If it fails, the operation that needs the queue fails too.

@@ -44,7 +44,8 @@ func (b *Broker) createComponents() (err error) {
 		Catalog: b.Catalog, Consumer: b.Consumer, Pool: b.Pool, Homes: b.Homes, Clock: b.Clock,
 		Database: b.Database, Region: b.Region, Account: b.Account, PublicURL: o.PublicURL, Encodings: o.Encodings,
 		QueueName: b.NameOfARN, Depth: b.depth, Report: b.topicReport, Progress: b.topicProgress,
-		DeliveryBytes: o.DeliveryBytes, Access: o.DeliveryAccess, NoDeliveries: o.NoDeliveries, Logger: o.Logger, Registerer: o.Registerer,
+		DeliveryBytes: o.DeliveryBytes, Access: o.DeliveryAccess, PolicyPending: o.PolicyPending, NoDeliveries: o.NoDeliveries,
+		Logger: o.Logger, Registerer: o.Registerer,
 	})
 	return nil
 }

@@ -42,10 +42,15 @@ type Declarer struct {
 	pending *pending.Table
 	// periods holds the MessageRetentionPeriod values from Options.Queues, by queue name. The map is immutable.
 	periods map[string]*pendingPeriod
+	// guarded holds the queues from Options.Queues that can affect an SNS delivery's access, by name. The map is immutable.
+	guarded map[string]*Queue
 	denials periodDenials
 }
 
 // New returns a Declarer. It applies nothing yet.
 func New(o Options) *Declarer {
-	return &Declarer{opts: o, broker: o.Broker, pending: o.Pending, periods: pendingPeriods(o.Queues, o.Policies)}
+	return &Declarer{
+		opts: o, broker: o.Broker, pending: o.Pending,
+		periods: pendingPeriods(o.Queues, o.Policies), guarded: guardedQueues(o.Queues, o.Policies),
+	}
 }

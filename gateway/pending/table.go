@@ -150,6 +150,13 @@ func (t *Table) NoteReached(name string) {
 	}
 }
 
+// HasReached reports whether NoteReached has been called for a name since the entries became pending.
+func (t *Table) HasReached(name string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.reached[name]
+}
+
 // NoteFailure records that the declarations could not be applied. Complete entries stop being pending, because the
 // attempts may never reach them, and a client that deletes one must see that it is gone.
 func (t *Table) NoteFailure(cause error) {

@@ -16,15 +16,18 @@ import (
 // that another application creates meanwhile, and Recheck finds that topic before a message is dropped.
 const absentFor = 10 * time.Second
 
+var errPolicyPending = errors.New("the gateway has not yet applied the declared policy")
+
 // Access decides whether a topic may deliver to a queue.
 type Access func(topicARN string, q *catalog.Queue) fanout.Access
 
 type queues struct {
-	catalog      *catalog.Catalog
-	access       Access
-	policies     *policyChanges
-	subscription uint64 // its incarnation
-	topicARN     string
+	catalog       *catalog.Catalog
+	access        Access
+	policyPending func(queue string) bool
+	policies      *policyChanges
+	subscription  uint64 // its incarnation
+	topicARN      string
 	// These limit the rate at which all subscriptions look up missing queues again. Subscriptions with a dead-letter queue
 	// use urgentRechecks, so that they do not wait behind those that would only drop their messages.
 	rechecks, urgentRechecks *rechecks
@@ -73,6 +76,10 @@ func (c *queues) Recheck(ctx context.Context, name string, urgent bool, begins f
 
 // find asks the catalog for a queue. The catalog asks the topic server if it does not know the queue.
 func (c *queues) find(ctx context.Context, name string) (*fanout.Target, error) {
+	if c.policyPending(name) { // This comes first, so that the queue is not read before a change that has ended since.
+		return nil, errPolicyPending
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	q, err := c.catalog.SNS().Target(ctx, name)

@@ -55,6 +55,8 @@ type Options struct {
 	DeliveryBytes int64
 	// Access decides whether a queue's access policy lets an SNS topic deliver to it.
 	Access Access
+	// PolicyPending reports whether a declaration is about to change what Access decides for a queue.
+	PolicyPending func(queue string) bool
 	// NoDeliveries keeps the Service from loading the topics that have subscriptions.
 	NoDeliveries bool
 

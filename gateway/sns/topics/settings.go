@@ -16,6 +16,7 @@ func (s *Service) newSubscription(q *catalog.Queue) *fanout.Subscription {
 	targets := &queues{
 		catalog:        s.opts.Catalog,
 		access:         s.opts.Access,
+		policyPending:  s.opts.PolicyPending,
 		policies:       s.policies,
 		subscription:   q.Incarnation,
 		topicARN:       sns.TopicARN(s.opts.Region, s.opts.Account, sub.Topic),

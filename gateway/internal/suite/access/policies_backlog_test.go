@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsgate/gateway"
+	"sqsgate/gateway/declare"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/testing/teststack"
@@ -155,4 +157,41 @@ func TestBacklogOutlastsARestartThatEnforcesPolicies(t *testing.T) {
 		testcheck.Elapse(2 * time.Second)
 		s.WantDrained("q", "1", "2", "3")
 	})
+}
+
+func TestDeliveriesWaitForADeclaredPolicy(t *testing.T) {
+	t.Parallel()
+	allow, deny := teststack.Policy(allowDeliveries()), teststack.Policy(denyDeliveries())
+	queues := []declare.Queue{
+		{Name: "opened", Attributes: teststack.Attributes{"Policy": allow}},
+		{Name: "closed", Attributes: teststack.Attributes{"Policy": deny}},
+		{Name: "unchanged", Attributes: teststack.Attributes{"Policy": allow}},
+	}
+	for _, mode := range []string{"deny", "enforce"} {
+		opts := teststack.WithPolicies(t, mode, func(o *gateway.Options) { o.Declarations = queues })
+		teststack.Run(t, opts, func(_ *testing.T, s *teststack.Stack) {
+			topic := s.CreateSNSTopic("t", nil)
+			s.StoreQueue("opened", denyDeliveries())
+			for _, name := range []string{"closed", "closed@audit", "unchanged"} {
+				s.StoreQueue(name, allowDeliveries())
+			}
+			for _, name := range []string{"opened", "closed@audit", "unchanged"} {
+				s.SubscribeRaw(topic, name)
+			}
+
+			s.Publish(topic, "1")
+			testcheck.Elapse(time.Minute)
+			s.WantDeliveries("t", "unchanged", 1, 0, 0, 0)
+
+			s.Declare(teststack.Declarations{Queues: queues})
+			testcheck.Elapse(3 * time.Second)
+			s.WantDeliveries("t", "opened", 1, 0, 0, 0)
+			wantWaiting(s, "closed@audit", 1)
+
+			// A client may replace the policy once it is applied.
+			s.StoreQueue("closed", allowDeliveries())
+			testcheck.Elapse(2 * time.Second)
+			s.WantDeliveries("t", "closed@audit", 1, 0, 0, 0)
+		})
+	}
 }
