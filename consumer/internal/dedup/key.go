@@ -30,6 +30,7 @@ const (
 	tagGeneration = 1
 	tagPartition  = 2
 	tagOtherQueue = 3
+	tagLibrary    = 4
 )
 
 // keyInputBytes fits the longest ID and group that AWS allows.
@@ -52,6 +53,15 @@ func OtherKey(partition int64, id, group string) Key {
 	var input [keyInputBytes]byte
 	prefix := append(input[:0], 0, tagPartition)
 	return hash(binary.AppendVarint(prefix, partition), id, group)
+}
+
+// LibraryKey returns the key of a message of package topicclient. It differs from the keys of all sends, but not between
+// partitions, so it holds across a split. generation is the queue's purge generation when the message is loaded: a purge
+// that has reached only a parent partition must not leave the IDs of the purged messages in effect in a child.
+func LibraryKey(generation uint64, id, group string) Key {
+	var input [keyInputBytes]byte
+	prefix := append(input[:0], 0, tagLibrary)
+	return hash(binary.AppendUvarint(prefix, generation), id, group)
 }
 
 // OtherQueueKey returns the key of a message that was sent to another queue of the topic. That queue has already deduplicated it, by
