@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/internal/ydb"
+	"sqsgate/partition/sessions"
 )
 
 // A pool with Options.Application does some checks that a gateway does not need. No catalog tells it of a recreated
@@ -75,6 +76,47 @@ func (pr *producer) continuesCall() bool {
 	return false
 }
 
+// awaitTurn waits until Options.Sessions has room for the producer's next session. Call release when that has ended.
+func (pr *producer) awaitTurn(ctx context.Context) (release func(), err error) {
+	o := &pr.w.topic.pool.opts
+	if o.Sessions == nil {
+		return func() {}, nil
+	}
+	slot, err := o.Sessions.Acquire(ctx, o.MaxSessions, pr.wakeUp)
+	if err != nil {
+		return nil, err
+	}
+
+	pr.setSlot(slot)
+	return func() {
+		pr.setSlot(nil)
+		slot.Release()
+	}, nil
+}
+
+func (pr *producer) setSlot(slot *sessions.Slot) {
+	pr.mu.Lock()
+	defer pr.mu.Unlock()
+	pr.slot = slot
+}
+
+// yields reports whether the session must make room for another one. It first sends one request, so that every turn
+// makes progress. mu is held.
+func (pr *producer) yields() bool {
+	return pr.slot.Wanted() && (pr.sent > 0 || pr.queue.len() == 0)
+}
+
+// savesSession reports whether the partition should do without the second session that a split needs. That is so if the
+// topic's sessions would otherwise have to take turns, until the partition is throttled. The caller holds topic.mu.
+func (w *writer) savesSession() bool {
+	o := &w.topic.pool.opts
+	if o.Sessions == nil || 2*len(w.topic.current.Active()) <= o.MaxSessions {
+		return false
+	}
+	delayed, _ := w.gate.lastDelayed()
+	return time.Since(delayed) > balanceSpan
+}
+
 // CheckCodecs returns ErrRejected if the topic does not allow the codec of one of the messages. It describes the topic
 // again before it does so, because the codec may just have been allowed. The other errors are those of Map.
 func (p *Pool) CheckCodecs(ctx context.Context, path string, msgs []Message) error {
@@ -93,13 +135,14 @@ func (p *Pool) CheckCodecs(ctx context.Context, path string, msgs []Message) err
 	return m.checkCodecs(msgs)
 }
 
-func (m *Map) checkCodecs(msgs []Message) error {
-	if len(m.codecs) == 0 {
-		return nil
-	}
+// AllowsCodec reports whether the topic allowed a codec when it was described.
+func (m *Map) AllowsCodec(codec int32) bool {
+	return len(m.codecs) == 0 || slices.Contains(m.codecs, codec)
+}
 
+func (m *Map) checkCodecs(msgs []Message) error {
 	for i := range msgs {
-		if c := msgs[i].Record.Codec; !slices.Contains(m.codecs, c) {
+		if c := msgs[i].Record.Codec; !m.AllowsCodec(c) {
 			return fmt.Errorf("message %d: %w: it needs codec %d, but the topic allows only %v", i, ErrRejected, c, m.codecs)
 		}
 	}

@@ -20,6 +20,11 @@
 // is one raw StreamWrite session with its own producer ID and sequence numbers, so resending after
 // a broken stream cannot write a message twice.
 //
+// # Sessions of an application
+//
+// The pools on an application's driver share a budget of sessions (Options.Sessions). A producer waits for its turn
+// before it opens a session, and ends the session between two requests if another producer waits (application.go).
+//
 // # Splits
 //
 // YDB splits a partition whose write throughput exceeds a threshold, but only if it has several

@@ -10,6 +10,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
 	"sqsgate/partition/meter"
+	"sqsgate/partition/sessions"
 )
 
 const defaultFIFORate = 1000
@@ -27,6 +28,10 @@ type Options struct {
 	// application's connection. A message that the server skips as a duplicate succeeds at once, with the offset -1.
 	// It also notices a recreated topic (ErrReplaced), and sends no more of a call's messages once one has failed.
 	Application bool
+	// Sessions, if set, is a budget that the pool shares with other pools. Write then opens a session only while fewer
+	// than MaxSessions of the budget are open, and takes turns with the other sessions beyond that.
+	Sessions    *sessions.Budget
+	MaxSessions int
 	// NewIDs limits how many sessions may be registering a new producer ID at once, which is expensive for a YDB
 	// cluster. A session counts until it opens, but for at most a second. A failed one counts for the whole second.
 	// Above the limit, [Lanes] waits, and other producers write without an ID for now. 0 means unlimited.
@@ -92,6 +97,8 @@ func (o Options) validate() error {
 		return errors.New("partition: Producers must be between 1 and 256")
 	case o.NewIDs < 0, o.LaneSessions < 0:
 		return errors.New("partition: NewIDs and LaneSessions must not be negative")
+	case o.Sessions != nil && o.MaxSessions < 1:
+		return errors.New("partition: Sessions needs a positive MaxSessions")
 	case o.MaxQueuedBytes < 1, o.MaxInFlightBytes < 1:
 		return errors.New("partition: byte limits must be positive")
 	case o.IdleTimeout < 1, o.MapAge < 1:

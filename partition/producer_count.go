@@ -44,7 +44,7 @@ func (t *topic) shouldSplit(keys span) bool {
 func (w *writer) producersToUse() []*producer {
 	middle := len(w.producers) / 2
 	switch {
-	case !w.topic.shouldSplit(w.span):
+	case !w.topic.shouldSplit(w.span), w.savesSession():
 		return w.producers[middle : middle+1]
 	case w.topic.pool.opts.Application, time.Since(w.singleUntil) < balanceSpan:
 		return w.producers[max(0, middle-1) : middle+1]

@@ -15,15 +15,17 @@
 //
 // # Writing
 //
-// [Writer.Write] blocks until its messages are durable, so there is nothing to flush. Keep one Writer for each topic.
-// For throughput, pass many messages to one call, or call Write from many goroutines, whose messages share requests.
+// Keep one [Writer] for each topic. [Writer.Write] blocks until its messages are durable. For throughput, pass many
+// messages to one call, or call Write from many goroutines, whose messages share requests. A single ordered loop uses
+// [Writer.WriteAsync] instead, which reports each result to a function, and [Writer.Flush].
 //
 // A Writer puts each group into the partition that a gateway chooses for it, and keeps the group's order through splits
 // and reconnections, also if the queue is recreated. It has at most two write sessions for each partition, which is enough
 // to make a saturated partition split. Every session names its partition, so it cannot crash a node of YDB before 26.3.
+// All Writers on a driver share a limited number of sessions; see WriterOptions.MaxSessions.
 //
 // A Writer keeps about half a second of a partition's write quota in flight, or one message if that is larger. The other
-// messages wait in their calls of Write, so SQS senders do not wait behind a long backlog.
+// messages wait in their calls of Write or in the buffer, so SQS senders do not wait behind a long backlog.
 //
 // Attributes are stored in metadata. If they exceed YDB's limit of 4,096 bytes, they are stored together with the body
 // in an envelope, which is never compressed. If the topic restricts its codecs, it must then allow codec 10077.
@@ -33,22 +35,23 @@
 // After a broken session or a split, a Writer reads the partition to find out which messages were stored, and resends
 // only the others. Its YDB user therefore needs permission to describe and read the topic, as well as to write it.
 //
-// Write retries until its context ends, so give it a deadline that outlasts the outages that you want to survive. If
-// it fails, its messages may be stored or not, unless the error matches [ErrNotWritten]. To repeat the call without a
-// duplicate, give each message a DeduplicationID. A FIFO queue then drops a repetition that arrives within five minutes,
-// unless the partition has split in between.
+// Write retries until its context ends, so give it a deadline that outlasts the outages that you want to survive. Under
+// overload, it sends only the messages that can be stored in time, and the other calls fail with [ErrThrottled]. After a
+// failure, messages may be stored or not, unless the error matches [ErrNotWritten]. To repeat them without a duplicate in
+// a FIFO queue, give each message a DeduplicationID.
 //
 // # Reading
 //
-// Start the SDK's reader with [ReaderDecoders] and a consumer of your own, and pass each message to [Consumer.Decode].
-// It returns the uncompressed body, the group and the attributes, for messages of both APIs.
+// [OpenReader] returns a [Reader], which yields the uncompressed body, the group and the attributes, for messages of both
+// APIs, and commits them. To use the SDK's reader or listener yourself, start it with [ReaderDecoders] or
+// [ListenerDecoders], and pass each message to [Consumer.Decode].
 //
 // A redrive or a replay appends a copy of a message to the topic, and every consumer reads that copy. [Received] says
 // whether the copy is meant for another consumer, and whether yours may skip it.
 //
 // # Goroutines
 //
-// An open Writer has one goroutine, and two more for each session. An unused session ends after five minutes.
-// [Writer.Close] waits for them all. A large call of Write compresses on all CPUs. The package changes no process-wide
-// state, and leaves the driver open.
+// An open Writer has one goroutine, two more for each session, and one for each partition with asynchronous messages. An
+// unused session ends after five minutes. [Writer.Close] waits for them all. A large call of Write compresses on all
+// CPUs. The package changes no process-wide state of other packages, and leaves the driver open.
 package topicclient

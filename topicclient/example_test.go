@@ -6,8 +6,6 @@ import (
 	"net"
 
 	"github.com/ydb-platform/ydb-go-sdk/v3"
-	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
-	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
 
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/topicclient"
@@ -16,7 +14,7 @@ import (
 
 // This example writes a compressed event, and reads it with the consumer "analytics".
 func Example() {
-	db, done := exampleTopic("orders.fifo", "analytics") // a *ydb.Driver
+	db, done := exampleTopic("orders.fifo") // a *ydb.Driver
 	defer done()
 	ctx := context.Background()
 
@@ -29,22 +27,40 @@ func Example() {
 		Attributes: map[string]string{"tenant": "acme"},
 	}))
 
-	reader, err := db.Topic().StartReader("analytics", topicoptions.ReadTopic("orders.fifo"), topicclient.ReaderDecoders())
+	reader, err := topicclient.OpenReader(ctx, topicclient.ReaderOptions{Driver: db, Topic: "orders.fifo", Consumer: "analytics", AddConsumer: true})
 	check(err)
 	defer func() { check(reader.Close(ctx)) }()
-	analytics := topicclient.Consumer{Driver: db, Name: "analytics"}
-
-	stored, err := reader.ReadMessage(ctx)
-	check(err)
-	m, err := analytics.Decode(stored)
-	check(err)
-	fmt.Printf("%s %s %s\n", m.GroupID, m.Attributes["tenant"], m.Body)
-	check(reader.Commit(ctx, stored))
+	for m, err := range reader.Messages(ctx) {
+		check(err)
+		fmt.Printf("%s %s %s\n", m.GroupID, m.Attributes["tenant"], m.Body)
+		if m.GroupID == "customer-17" {
+			break // A real reader keeps running.
+		}
+	}
 	// Output: customer-17 acme {"status":"paid"}
 }
 
+// This example writes events in order from one goroutine, without a round trip for each.
+func ExampleWriter_WriteAsync() {
+	db, done := exampleTopic("orders.fifo") // a *ydb.Driver
+	defer done()
+	ctx := context.Background()
+
+	w, err := topicclient.OpenWriter(ctx, topicclient.WriterOptions{Driver: db, Topic: "orders.fifo"})
+	check(err)
+	defer func() { check(w.Close(ctx)) }()
+	for _, status := range []string{"paid", "shipped"} {
+		m := topicclient.Message{Body: []byte(status), GroupID: "customer-17"}
+		check(w.WriteAsync(ctx, m, func(err error) { fmt.Println(status, err) }))
+	}
+	check(w.Flush(ctx))
+	// Output:
+	// paid <nil>
+	// shipped <nil>
+}
+
 // exampleTopic starts a topic server with one topic, and connects to it.
-func exampleTopic(topic, consumer string) (db *ydb.Driver, done func()) {
+func exampleTopic(topic string) (db *ydb.Driver, done func()) {
 	ctx := context.Background()
 	server, err := testserver.Open(topicd.Options{})
 	check(err)
@@ -52,9 +68,9 @@ func exampleTopic(topic, consumer string) (db *ydb.Driver, done func()) {
 	check(err)
 	server.ListenOn(listener)
 
-	db, err = ydb.Open(ctx, "grpc://"+listener.Addr().String()+"/local")
+	db, err = ydb.Open(ctx, "grpc://"+listener.Addr().String()+"/local", topicclient.DriverOptions())
 	check(err)
-	check(db.Topic().Create(ctx, topic, topicoptions.CreateWithConsumer(topictypes.Consumer{Name: consumer})))
+	check(db.Topic().Create(ctx, topic))
 	return db, func() {
 		check(db.Close(ctx))
 		check(server.Close())

@@ -1,11 +1,14 @@
 package api
 
-import "sqsgate/codec"
+import (
+	"sqsgate/codec"
+	"sqsgate/codec/limits"
+)
 
 // Limits of SQS. Sizes are in bytes of UTF-8, times in seconds.
 const (
-	MaxMessageBytes  = 1 << 20 // also the limit of a whole batch; 256 KiB until 2025-08
-	MinMessageBytes  = 1 << 10 // lowest MaximumMessageSize
+	MaxMessageBytes  = limits.MaxMessageBytes // also the limit of a whole batch; 256 KiB until 2025-08
+	MinMessageBytes  = 1 << 10                // lowest MaximumMessageSize
 	MaxBatchEntries  = 10
 	MaxBatchIDLength = 80
 	MaxReceive       = 10
@@ -16,8 +19,8 @@ const (
 	MinRetentionSeconds    = 60
 	MaxRetentionSeconds    = 1209600
 	MaxMessageAttributes   = codec.MaxSentAttributes
-	MaxAttributeNameLength = 256
-	MaxGroupIDLength       = 128
+	MaxAttributeNameLength = limits.MaxAttributeNameLength
+	MaxGroupIDLength       = limits.MaxIDLength
 	MaxQueueNameLength     = 80
 	MaxListResults         = 1000
 	MaxPolicyBytes         = 8192

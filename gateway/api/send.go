@@ -4,12 +4,13 @@ import (
 	"strconv"
 
 	"sqsgate/codec"
+	"sqsgate/codec/limits"
 )
 
 const (
 	noDeduplicationText = "The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly"
 	wrongTypeText       = "The request include parameter that is not valid for this queue type." // AWS writes "include"
-	charactersText      = "Invalid characters found. Valid unicode characters are #x9 | #xA | #xD | #x20 to #xD7FF | #xE000 to #xFFFD | #x10000 to #x10FFFF"
+	charactersText      = limits.CharactersText
 )
 
 // SendRules are the attributes of a queue that its messages must obey.
@@ -97,18 +98,8 @@ func checkFIFO(e *SendEntry, r SendRules) error {
 }
 
 func invalidID(parameter, value string) error {
-	return InvalidValue(parameter, value, parameter+" can only include alphanumeric and punctuation characters. 1 to 128 in length.")
+	return InvalidValue(parameter, value, parameter+" "+limits.IDText)
 }
 
 // validID reports whether id consists of 1-128 ASCII letters, digits and punctuation characters.
-func validID(id string) bool {
-	if id == "" || len(id) > MaxGroupIDLength {
-		return false
-	}
-	for i := range len(id) {
-		if id[i] <= ' ' || id[i] > '~' {
-			return false
-		}
-	}
-	return true
-}
+func validID(id string) bool { return limits.ValidID(id) }

@@ -26,7 +26,7 @@ var layers = []layer{
 
 	{"gateway", []string{"gateway/...", "consumer/...", "partition/...", "codec/...", "internal/..."}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
 	{"gateway/admin", []string{"gateway/api", "gateway/browser", "gateway/catalog", "gateway/operator", "gateway/sns", "gateway/sns/topics", "gateway/wire", "internal/..."}, "the admin port; it is given the gateway as interfaces"},
-	{"gateway/api", []string{"gateway/auth/policy", "codec"}, "the pure rules of the SQS API"},
+	{"gateway/api", []string{"gateway/auth/policy", "codec/limits", "codec"}, "the pure rules of the SQS API"},
 	{"gateway/apierr", []string{"gateway/api", "gateway/auth/sigv4", "gateway/broker", "gateway/catalog", "gateway/sns", "gateway/wire", "consumer", "internal/ydb"}, "the tables of the errors that clients see"},
 	{"gateway/auth", []string{"gateway/api", "gateway/auth/policy", "gateway/auth/sigv4", "gateway/broker", "gateway/catalog", "gateway/sns", "gateway/sns/fanout", "gateway/sns/topics", "internal/..."}, "access control; it only reads the catalog"},
 	{"gateway/auth/policy", nil, "the pure evaluation of access policies"},
@@ -70,6 +70,7 @@ var layers = []layer{
 
 	{"consumer", []string{"consumer/...", "partition/...", "codec/...", "internal/..."}, "the consumer; the gateway calls it, never the other way"},
 	{"consumer/follow", []string{"codec"}, "what the consumer knows of a reader with its own positions"},
+	{"codec/limits", []string{"codec"}, "the limits of SQS on a message"},
 	{"codec/groupid", []string{"codec"}, "the names of message groups"},
 	{"consumer/internal/bodies", []string{"internal/ydb"}, "the cache of messages; it reads nothing, and knows no lease"},
 	{"consumer/internal/commit", []string{"consumer/internal/topology", "internal/retry", "internal/ydb"}, "the committer; it knows offsets and the topology, but no owner"},
@@ -84,6 +85,7 @@ var layers = []layer{
 	{"consumer/relay", []string{"codec"}, "what the consumer knows of a subscription"},
 
 	{"partition", []string{"partition/...", "codec", "internal/..."}, "writing to the partitions of a topic"},
+	{"partition/sessions", nil, "a leaf"},
 	{"partition/writes", nil, "what a gateway reports of its sends"},
 
 	{"codec", nil, "records and bodies: a leaf, also for other programs"},
@@ -95,7 +97,8 @@ var layers = []layer{
 
 	{"publisher", nil, "for programs that send to queues; no server package imports it"},
 	{"worker", []string{"codec"}, "for programs that consume queues; no server package imports it"},
-	{"topicclient", []string{"gateway/api", "codec/groupid", "partition", "codec", "internal/retry", "internal/ydb"}, "for programs that use the Topic API; no server package imports it"},
+	{"topicclient", []string{"codec/groupid", "codec/limits", "partition", "partition/meter", "partition/sessions", "codec", "internal/clock", "internal/retry", "internal/ydb"}, "for programs that use the Topic API; no server package imports it"},
+	{"topicclient/metrics", []string{"topicclient"}, "keeps Prometheus out of the library"},
 
 	{"internal/audit", nil, "a leaf"},
 	{"internal/certs", []string{"internal/textfile"}, "reads and reloads certificates"},

@@ -9,7 +9,7 @@ import (
 // TestPublisherLinksOnlyTheAWSSDK.
 func TestClientLibrariesLinkOnlyWhatTheyNeed(t *testing.T) {
 	const ydbSDK = "github.com/ydb-platform/ydb-go-sdk"
-	server := []string{module + "/topicd", module + "/consumer", module + "/config", "github.com/cockroachdb/pebble", "testing"}
+	server := []string{module + "/topicd", module + "/consumer", module + "/config", module + "/gateway", "github.com/cockroachdb/pebble", "testing"}
 	withoutYDB := append([]string{"github.com/ydb-platform", "google.golang.org/grpc"}, server...)
 
 	for library, forbidden := range map[string][]string{

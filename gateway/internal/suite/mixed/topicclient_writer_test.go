@@ -32,6 +32,7 @@ const libraryQueue, libraryTopic = "orders.fifo", "/local/orders.fifo"
 // library is a FIFO queue with a writer of package topicclient.
 type library struct {
 	*teststack.Stack
+	server *testserver.Server
 	db     *sdk.Driver
 	writer *topicclient.Writer
 	url    string
@@ -50,7 +51,7 @@ func runLibrary(t *testing.T, opts teststack.Options, compression topicclient.Co
 
 		attributes["FifoQueue"] = "true"
 		attributes["ContentBasedDeduplication"] = "true"
-		l := library{Stack: s, url: s.CreateQueue(libraryQueue, attributes), db: openSDK(t, server)}
+		l := library{Stack: s, server: server, url: s.CreateQueue(libraryQueue, attributes), db: openSDK(t, server)}
 		defer closeSDK(t, l.db)
 
 		var err error
@@ -59,6 +60,37 @@ func runLibrary(t *testing.T, opts teststack.Options, compression topicclient.Co
 		defer closeSDK(t, l.writer)
 		test(t, l)
 	})
+}
+
+// openWriter opens another writer, which the caller closes. The driver and the topic default to those of the library.
+func (l library) openWriter(opts topicclient.WriterOptions) *topicclient.Writer {
+	l.T.Helper()
+	if opts.Driver == nil {
+		opts.Driver = l.db
+	}
+	if opts.Topic == "" {
+		opts.Topic = libraryQueue
+	}
+	w, err := topicclient.OpenWriter(l.T.Context(), opts)
+	testcheck.Must(l.T, err)
+	return w
+}
+
+// within returns a context with a deadline.
+func (l library) within(d time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(l.T.Context(), d)
+	l.T.Cleanup(cancel)
+	return ctx
+}
+
+// wantError checks that err matches all the targets.
+func wantError(t *testing.T, err error, targets ...error) {
+	t.Helper()
+	for _, target := range targets {
+		if !errors.Is(err, target) {
+			t.Errorf("got %v, want an error that matches %q", err, target)
+		}
+	}
 }
 
 func event(group, body string) topicclient.Message {
@@ -92,6 +124,18 @@ func (l library) wantByGroup(want map[string][]string) {
 	if diff := cmp.Diff(want, l.drainByGroup()); diff != "" {
 		l.T.Errorf("the bodies of each group (-want +got):\n%s", diff)
 	}
+}
+
+// storedBodies returns the data of a topic's records. Those of a parent partition come before those of its children.
+func (l library) storedBodies(topic string) (bodies []string) {
+	d, err := ydb.Describe(l.T.Context(), l.Conn.Topics(), ydb.DescribeRequest{Path: topic})
+	testcheck.Must(l.T, err)
+	for id := range int64(len(d.Partitions)) {
+		for _, m := range l.ReadRecords(topic, id) {
+			bodies = append(bodies, string(m.Data))
+		}
+	}
+	return bodies
 }
 
 func (l library) activePartitions() int {
@@ -207,7 +251,6 @@ func dropWrites(p topicd.Passing) topicd.Fault {
 	return topicd.Fault{Drop: p.Path == libraryTopic && request.GetWriteRequest() != nil}
 }
 
-// YDB 26.1 skips the repetition itself, and with 25.1 the queue drops it.
 func TestLibraryWriteCanBeRepeatedAfterATimeout(t *testing.T) {
 	t.Parallel()
 	for _, profile := range []topicd.Profile{topicd.ProfileNewest, "25.1"} {
@@ -224,19 +267,6 @@ func TestLibraryWriteCanBeRepeatedAfterATimeout(t *testing.T) {
 			l.wantByGroup(map[string][]string{"a": {"paid", "shipped"}})
 		})
 	}
-}
-
-// YDB looks for the original in the parent partition, where the writer would not find it.
-func TestLibraryWriteSucceedsIfYDBSkipsIt(t *testing.T) {
-	t.Parallel()
-	runLibrary(t, teststack.Options{}, topicclient.Uncompressed, object{}, func(t *testing.T, l library) {
-		paid := topicclient.Message{GroupID: "a", DeduplicationID: "1", Body: []byte("paid")}
-		testcheck.Must(t, l.writer.Write(t.Context(), paid))
-		testcheck.Must(t, l.Control.Split(libraryTopic, 0))
-		testcheck.Must(t, l.writer.Write(t.Context(), event("a", "packed")))
-		testcheck.Must(t, l.writer.Write(t.Context(), paid, event("a", "shipped")))
-		l.wantByGroup(map[string][]string{"a": {"paid", "packed", "shipped"}})
-	})
 }
 
 const librarySpeed = 128 << 10
@@ -395,6 +425,8 @@ func TestLibraryFailsAtOnceIfWaitingCannotHelp(t *testing.T) {
 		for cause, opts := range map[string]topicclient.WriterOptions{
 			"Driver is required":                   {Topic: libraryQueue},
 			"Topic is required":                    {Driver: l.db},
+			"BufferBytes must not be negative":     {Driver: l.db, Topic: libraryQueue, BufferBytes: -1},
+			"MaxSessions must not be negative":     {Driver: l.db, Topic: libraryQueue, MaxSessions: -1},
 			"Compression is 3":                     {Driver: l.db, Topic: libraryQueue, Compression: 3},
 			"/local/missing: topic does not exist": {Driver: l.db, Topic: "missing"},
 		} {

@@ -1,0 +1,55 @@
+package topicclient
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	topicapi "sqsgate/internal/ydb"
+)
+
+var (
+	// ErrNotWritten means that a message is certainly not stored, and never will be. From [Writer.Write], it means that
+	// of all the call's messages. The error also wraps the reason. After any other error, messages may be stored.
+	ErrNotWritten = errors.New("no message was written")
+
+	// ErrThrottled means that a partition was too busy to store a message before the deadline of its call.
+	ErrThrottled = errors.New("the partition is overloaded")
+
+	// ErrBufferFull is the error of [Writer.TryWriteAsync] if WriterOptions.BufferBytes has no room for the message.
+	ErrBufferFull = errors.New("the buffer is full")
+
+	// ErrGroupStopped means that an earlier asynchronous message of the group has failed. See [Writer.Resume].
+	ErrGroupStopped = errors.New("the group is stopped until Resume is called, because an earlier message has failed")
+
+	// ErrClosed means that [Writer.Close] was called.
+	ErrClosed = errors.New("the writer is closed")
+
+	// ErrDriverClosed means that WriterOptions.Driver was closed.
+	ErrDriverClosed = topicapi.ErrDriverClosed
+)
+
+// failure is why a message has failed. The zero value is a success.
+type failure struct {
+	cause       error
+	maybeStored bool
+}
+
+// errorOf returns a failure as the application gets it.
+func (w *Writer) errorOf(f failure) error {
+	switch {
+	case f.cause == nil:
+		return nil
+	case f.maybeStored:
+		return fmt.Errorf("topicclient: writing to %s: %w", w.topic, f.cause)
+	}
+	return fmt.Errorf("topicclient: writing to %s: %w: %w", w.topic, ErrNotWritten, f.cause)
+}
+
+// withContextError makes err match the error of a context that has ended.
+func withContextError(ctx context.Context, err error) error {
+	if ctx.Err() == nil || errors.Is(err, ctx.Err()) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ctx.Err(), err)
+}
