@@ -22,6 +22,9 @@ func (s *scaling) Advice() string {
 	if !s.uneven() && !s.OneProducer() && !s.staysBelowThreshold() {
 		sentences = append(sentences, "More partitions do not help if one message group or one producer causes the load.")
 	}
+	if !s.HeldBack && !s.atMessageRate() {
+		sentences = append(sentences, "This gateway has throttled no send, so Topic API writers or other gateways saturate the partition.")
+	}
 	if s.atMessageRate() {
 		sentences = append(sentences, "If senders get RequestThrottled, let them make fewer concurrent requests, or raise the gateway's fifo.throttle_wait.")
 	}
