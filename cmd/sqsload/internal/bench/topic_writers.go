@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,9 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/pprof"
+	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -23,6 +26,7 @@ import (
 )
 
 const (
+	writersPrefix    = "topic-writer/"
 	writerQueue      = "events.fifo"
 	writerPartitions = 4
 	writerSpeed      = 1 << 20 // bytes per second and partition
@@ -38,15 +42,43 @@ type writerKind struct {
 }
 
 func writerKinds(row *report.TopicWriters) []writerKind {
-	return []writerKind{
-		{"topicclient", (*topic.Connection).Writer, &row.Library},
-		{"sdk", (*topic.Connection).KeyedWriter, &row.SDK},
+	library := writerKind{"topicclient", (*topic.Connection).Writer, &row.Library}
+	sdk := writerKind{"sdk", nil, &row.SDK}
+	switch row.Mode {
+	case report.WriterOrdered:
+		library.open = (*topic.Connection).AsyncWriter
+		sdk.open = (*topic.Connection).DefaultWriter
+	case report.WriterAcked:
+		sdk.open = (*topic.Connection).AckedWriter
+	case report.WriterKeyed:
+		sdk.open = (*topic.Connection).KeyedWriter
 	}
+	return []writerKind{library, sdk}
 }
 
-// topicWriters compares the writer of package topicclient with the SDK's keyed writer.
+func selectsWriters(only string, row *report.TopicWriters) bool {
+	name := writersPrefix + row.Name()
+	return only+"/" == writersPrefix || (strings.HasPrefix(only, writersPrefix) && strings.HasPrefix(name, only))
+}
+
+// checkWritersSelection rejects a value of --only that selects no workload.
+func (c *Command) checkWritersSelection(only string) error {
+	var names []string
+	for _, row := range c.writerWorkloads() {
+		if selectsWriters(only, &row) {
+			return nil
+		}
+		names = append(names, writersPrefix+row.Name())
+	}
+	return cli.Usage(fmt.Errorf("--only: %q selects no workload; want %s", only, strings.Join(names, ", ")))
+}
+
+// topicWriters compares the writer of package topicclient with the SDK's writers.
 func (c *Command) topicWriters(ctx context.Context, _ *cli.Streams, b *report.Bench) error {
 	for _, row := range c.writerWorkloads() {
+		if len(c.Only) > 0 && !slices.ContainsFunc(c.Only, func(only string) bool { return selectsWriters(only, &row) }) {
+			continue
+		}
 		if err := c.compareWriters(ctx, &row); err != nil {
 			return err
 		}
@@ -60,14 +92,31 @@ func (c *Command) topicWriters(ctx context.Context, _ *cli.Streams, b *report.Be
 }
 
 func (c *Command) writerWorkloads() (rows []report.TopicWriters) {
+	const distant = 5 // ms
+	callers := cmp.Or(c.Connections, 64)
+	for _, size := range []int{100, 5 << 10} {
+		rows = append(rows, report.TopicWriters{Mode: report.WriterOrdered, LatencyMS: distant, BodyBytes: size, Codec: "raw", Callers: 1, PerCall: 1})
+	}
+
+	for _, latency := range []int{0, distant} {
+		for _, size := range []int{100, 5 << 10, 100 << 10} {
+			for _, codec := range []string{"raw", "zstd"} {
+				rows = append(rows,
+					report.TopicWriters{Mode: report.WriterAcked, LatencyMS: latency, BodyBytes: size, Codec: codec, Callers: 1, PerCall: 1},
+					report.TopicWriters{Mode: report.WriterAcked, LatencyMS: latency, BodyBytes: size, Codec: codec, Callers: callers, PerCall: 1},
+				)
+			}
+		}
+	}
+
 	for _, size := range []int{1 << 10, 200 << 10} {
 		for _, codec := range []string{"raw", "zstd"} {
 			rows = append(rows,
-				report.TopicWriters{BodyBytes: size, Codec: codec, Callers: c.Connections, PerCall: 1},
-				report.TopicWriters{BodyBytes: size, Codec: codec, Callers: 1, PerCall: 100},
+				report.TopicWriters{Mode: report.WriterKeyed, BodyBytes: size, Codec: codec, Callers: callers, PerCall: 1},
+				report.TopicWriters{Mode: report.WriterKeyed, BodyBytes: size, Codec: codec, Callers: 1, PerCall: 100},
 			)
 		}
-		rows = append(rows, report.TopicWriters{BodyBytes: size, Codec: "raw", Callers: c.Connections, PerCall: 1, Quota: writerPartitions * writerSpeed})
+		rows = append(rows, report.TopicWriters{Mode: report.WriterKeyed, BodyBytes: size, Codec: "raw", Callers: callers, PerCall: 1, Quota: writerPartitions * writerSpeed})
 	}
 	return rows
 }
@@ -92,7 +141,7 @@ func (c *Command) profileWriters(ctx context.Context, row *report.TopicWriters) 
 		return nil
 	}
 	for _, kind := range writerKinds(row) {
-		name := fmt.Sprintf("%s-%dKiB-%s-%dx%d.cpu.pprof", kind.name, row.BodyBytes>>10, row.Codec, row.Callers, row.PerCall)
+		name := fmt.Sprintf("%s-%s.cpu.pprof", kind.name, row.Name())
 		file, err := os.Create(filepath.Join(c.Profiles, name))
 		if err != nil {
 			return err
@@ -117,7 +166,7 @@ func (c *Command) measureWriter(ctx context.Context, row *report.TopicWriters, k
 	}
 
 	err = c.Observe(ctx, func(server *process.Server, topics *topic.Connection) error {
-		if err := createWriterQueue(server); err != nil {
+		if err := createWriterQueue(server, row.Mode); err != nil {
 			return err
 		}
 		w, err := kind.open(topics, ctx, writerQueue, row.Codec)
@@ -132,11 +181,16 @@ func (c *Command) measureWriter(ctx context.Context, row *report.TopicWriters, k
 		closing, cancel := context.WithTimeout(ctx, writerTimeout)
 		defer cancel()
 		return errors.Join(err, w.Close(closing))
-	}, quota)
+	}, quota, latencyFlag(time.Duration(row.LatencyMS)*time.Millisecond))
 	return run, err
 }
 
-func createWriterQueue(server *process.Server) error {
+func createWriterQueue(server *process.Server, mode report.WriterMode) error {
+	partitions := 1
+	if mode == report.WriterKeyed {
+		partitions = writerPartitions
+	}
+
 	endpoint, err := sqs.ParseEndpoint(server.Endpoint(), false)
 	if err != nil {
 		return err
@@ -144,8 +198,8 @@ func createWriterQueue(server *process.Server) error {
 	conn := sqs.NewConn(endpoint, writerTimeout, nil)
 	_, err = conn.CreateQueue(writerQueue, map[string]string{
 		"FifoQueue":                   "true",
-		"YdbMinActivePartitions":      strconv.Itoa(writerPartitions),
-		"YdbMaxActivePartitions":      strconv.Itoa(writerPartitions),
+		"YdbMinActivePartitions":      strconv.Itoa(partitions),
+		"YdbMaxActivePartitions":      strconv.Itoa(partitions),
 		"YdbPartitionWriteSpeedBytes": strconv.Itoa(writerSpeed),
 	})
 	return errors.Join(err, conn.Close())
@@ -155,7 +209,7 @@ func createWriterQueue(server *process.Server) error {
 func writeFor(ctx context.Context, w load.TopicWriter, row *report.TopicWriters, body []byte, d time.Duration) (report.WriterRun, error) {
 	ctx, cancel := context.WithTimeout(ctx, d+writerTimeout)
 	defer cancel()
-	callers, ctx := errgroup.WithContext(ctx)
+	callers, calling := errgroup.WithContext(ctx)
 	var written atomic.Int64
 	cpuBefore, _ := process.CPU(os.Getpid()) // 0 without /proc, which the table shows
 	began := time.Now()
@@ -167,7 +221,7 @@ func writeFor(ctx context.Context, w load.TopicWriter, row *report.TopicWriters,
 				for i := range messages {
 					messages[i] = load.TopicMessage{Body: body, Group: "customer-" + strconv.Itoa(rand.IntN(writerGroups))}
 				}
-				if err := w.Write(ctx, messages); err != nil {
+				if err := w.Write(calling, messages); err != nil {
 					return err
 				}
 				written.Add(int64(len(messages)))
@@ -176,6 +230,9 @@ func writeFor(ctx context.Context, w load.TopicWriter, row *report.TopicWriters,
 		})
 	}
 	err := callers.Wait()
+	if buffered, ok := w.(topic.Flusher); ok && err == nil {
+		err = buffered.Flush(ctx)
+	}
 
 	cpuAfter, _ := process.CPU(os.Getpid())
 	count := float64(written.Load())
