@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-sdk/v3"
-	"github.com/ydb-platform/ydb-go-sdk/v3/config"
-	"google.golang.org/grpc"
+
+	"sqsgate/topicclient"
 )
 
 // timeout bounds the program, which would otherwise wait until an outage ends.
@@ -38,9 +38,7 @@ func run(database, command string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 
-	// Without this option, gRPC first waits for a DNS TXT record, and some DNS servers never respond to that query.
-	skipTXTLookup := config.WithGrpcOptions(grpc.WithDisableServiceConfig())
-	db, err := ydb.Open(ctx, database, ydb.With(skipTXTLookup))
+	db, err := ydb.Open(ctx, database, topicclient.DriverOptions())
 	if err != nil {
 		return fmt.Errorf("connecting to the Topic API: %w", err)
 	}

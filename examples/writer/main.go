@@ -18,8 +18,6 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-sdk/v3"
-	"github.com/ydb-platform/ydb-go-sdk/v3/config"
-	"google.golang.org/grpc"
 
 	"sqsgate/topicclient"
 )
@@ -73,9 +71,7 @@ func run(o options) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 
-	// Without this option, gRPC first waits for a DNS TXT record, and some DNS servers never respond to that query.
-	skipTXTLookup := config.WithGrpcOptions(grpc.WithDisableServiceConfig())
-	db, err := ydb.Open(ctx, o.database, ydb.With(skipTXTLookup))
+	db, err := ydb.Open(ctx, o.database, topicclient.DriverOptions())
 	if err != nil {
 		return fmt.Errorf("connecting to the Topic API: %w", err)
 	}
