@@ -28,7 +28,7 @@ import (
 
 const (
 	eventQueue = "events.fifo"
-	// Each caller of the one writer has groups of its own.
+	// Each caller of the one writer has groups of its own. Every second caller writes asynchronously.
 	eventCallers, groupsPerCaller = 4, 10
 )
 
@@ -43,7 +43,7 @@ func TestLibraryEventsReachPlainWorkers(t *testing.T) {
 	boto3 := realClients[slices.IndexFunc(realClients, func(c realClient) bool { return c.name == "boto3" })]
 	boto3.skipUnlessInstalled(t)
 
-	for _, profile := range []topicd.Profile{topicd.ProfileCloud, topicd.Profile251} {
+	for _, profile := range []topicd.Profile{topicd.ProfileCloud, topicd.Profile251, topicd.ProfileNewest} {
 		t.Run(string(profile), func(t *testing.T) {
 			t.Parallel()
 			p := startEventPipeline(t, profile)
@@ -125,16 +125,20 @@ func (p *eventPipeline) startWorkers(client realClient) {
 
 // startWriter writes without a pause. stop returns how many events each group has. No write may fail.
 func (p *eventPipeline) startWriter() (stop func() (perGroup map[string]int)) {
-	w, err := topicclient.OpenWriter(p.t.Context(), topicclient.WriterOptions{Driver: p.YDB(p.t), Topic: eventQueue, Compression: topicclient.Zstd})
+	w, err := topicclient.OpenWriter(p.t.Context(), topicclient.WriterOptions{Driver: p.YDB(p.t), Topic: eventQueue, Compression: topicclient.Zstd, BufferBytes: 256 << 10})
 	testcheck.Must(p.t, err)
 
 	var stopping atomic.Bool
 	var callers errgroup.Group
 	rounds := make([]int, eventCallers)
 	for caller := range eventCallers {
+		write := w.Write
+		if caller%2 == 1 {
+			write = p.asynchronous(w)
+		}
 		callers.Go(func() error {
 			for ; !stopping.Load(); rounds[caller]++ {
-				if err := w.Write(p.t.Context(), eventsOfRound(caller, rounds[caller])...); err != nil {
+				if err := write(p.t.Context(), eventsOfRound(caller, rounds[caller])...); err != nil {
 					p.t.Error(err)
 					return err
 				}
@@ -145,12 +149,15 @@ func (p *eventPipeline) startWriter() (stop func() (perGroup map[string]int)) {
 	}
 	p.t.Cleanup(func() {
 		_ = callers.Wait() // The callers have reported their errors.
-		testcheck.Must(p.t, w.Close(context.Background()))
+		ctx, cancel := context.WithTimeout(context.Background(), clientTimeout)
+		defer cancel()
+		testcheck.Must(p.t, w.Close(ctx))
 	})
 
 	return func() map[string]int {
 		stopping.Store(true)
 		testcheck.Must(p.t, callers.Wait())
+		testcheck.Must(p.t, w.Flush(p.t.Context()))
 		perGroup := map[string]int{}
 		for caller, count := range rounds {
 			for _, event := range eventsOfRound(caller, 0) {
@@ -158,6 +165,23 @@ func (p *eventPipeline) startWriter() (stop func() (perGroup map[string]int)) {
 			}
 		}
 		return perGroup
+	}
+}
+
+// asynchronous returns a replacement for Write that only fills the writer's buffer.
+func (p *eventPipeline) asynchronous(w *topicclient.Writer) func(context.Context, ...topicclient.Message) error {
+	report := func(err error) {
+		if err != nil {
+			p.t.Error(err)
+		}
+	}
+	return func(ctx context.Context, events ...topicclient.Message) error {
+		for _, event := range events {
+			if err := w.WriteAsync(ctx, event, report); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
 }
 
