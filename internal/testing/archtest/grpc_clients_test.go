@@ -23,7 +23,7 @@ func TestGRPCClientsSkipTheTXTLookup(t *testing.T) {
 			continue
 		}
 
-		if !bytes.Contains(f.raw, []byte("grpc.WithDisableServiceConfig()")) {
+		if !bytes.Contains(f.raw, []byte("grpc.WithDisableServiceConfig()")) && !bytes.Contains(f.raw, []byte("topicclient.DriverOptions()")) {
 			t.Errorf("%s creates a gRPC client without grpc.WithDisableServiceConfig()", f.path)
 		}
 	}
