@@ -43,7 +43,7 @@ func serverMetrics(t *testing.T) map[string]bool {
 	literal := regexp.MustCompile(`"(sqsgate_[a-z0-9_]*[a-z0-9])"`)
 	// A connection table with a Registerer derives two names from its port.
 	table := regexp.MustCompile(`connlimit\.Options\{Port: "([a-z]+)".*Registerer:`)
-	notServer := []string{".git", "bin", "cmd/sqsload", "examples", "e2e", "internal/testing", "worker"}
+	notServer := []string{".git", "bin", "cmd/sqsload", "examples", "e2e", "internal/testing", "topicclient", "worker"}
 
 	metrics := map[string]bool{}
 	module := os.DirFS("..")
