@@ -294,6 +294,22 @@ tests:
               summary: "A dead-letter queue is missing or rejects messages. The log names it."
               runbook: docs/troubleshooting.md#messages-do-not-arrive-or-do-not-move
 
+  - name: a dead letter that is held in flight fires, and counts once with two gateways
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_queue_messages{instance="a",queue="dead",state="visible"}', values: 0x10}
+      - {series: 'sqsgate_queue_messages{instance="a",queue="dead",state="in_flight"}', values: 1x10}
+      - {series: 'sqsgate_queue_messages{instance="b",queue="dead",state="in_flight"}', values: 1x10}
+      - {series: 'sqsgate_queue_info{queue="dead",dead_letter="true"}', values: 1x10}
+    alert_rule_test:
+      - alertname: SqsgateDeadLetters
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, queue: dead}
+            exp_annotations:
+              summary: "The dead-letter queue dead holds 1 messages."
+              runbook: docs/runbooks.md#a-poison-message
+
   - name: a missing dead-letter queue names its source until it exists again, but recreating one does not fire
     interval: 1m
     input_series:
