@@ -24,6 +24,7 @@ type batch struct {
 	moves           []move            // messages to write to other queues
 	drained         []lease.Hash      // FIFO groups that the child partitions may unblock
 	moved           uint64            // moves up to this sequence number are finished
+	dropped         []uint64          // sequence numbers of the stalled moves whose messages were removed
 	asked           []asked           // children that asked which groups they must block
 	inheritRequests []*inheritRequest // children that asked for the deduplication keys
 	saved           []chan struct{}   // to close when the batch is durable

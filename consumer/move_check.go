@@ -18,7 +18,10 @@ type targetCheck struct {
 	to    Destination
 	began time.Time
 	done  chan struct{}
-	err   error // valid once done is closed
+
+	// These fields are valid once done is closed.
+	topic targetTopic
+	err   error
 }
 
 // checkDeadLetterQueue starts to check the target of a FIFO queue's dead letter, unless a check is in flight. It returns
@@ -41,18 +44,18 @@ func (pl *partitionLoop) checkDeadLetterQueue(e *lease.Effect) *targetCheck {
 	pl.spawn(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, targetCheckAge)
 		defer cancel()
-		check.err = pl.client.checkTarget(ctx, check.to)
+		check.topic, check.err = pl.client.checkTarget(ctx, check.to)
 		close(check.done)
 	})
 	return check
 }
 
 // checkTarget is like topicClient.checkTarget, but makes no request if the move's own check has succeeded recently.
-func (m *mover) checkTarget(ctx context.Context, v *move, to Destination) error {
+func (m *mover) checkTarget(ctx context.Context, v *move, to Destination) (targetTopic, error) {
 	if check := v.check; check != nil && check.to == to {
 		<-check.done // within targetCheckAge
 		if check.err == nil && time.Since(check.began) < targetCheckAge {
-			return nil
+			return check.topic, nil
 		}
 	}
 	return m.client.checkTarget(ctx, to)

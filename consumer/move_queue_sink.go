@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -87,7 +88,7 @@ func (m *queueSink) write(ctx context.Context, batch []move, records map[int64]y
 type movePlan struct {
 	topics   []string
 	messages map[string][]partition.Numbered // by topic
-	lost     map[string][]move               // by topic: moves whose target queue does not exist
+	lost     map[string][]move               // by topic: moves whose target queue does not exist, or would reject them
 	ordered  map[uint64]route                // by sequence: the moves that must keep the order of their groups
 }
 
@@ -99,7 +100,11 @@ func (m *queueSink) plan(ctx context.Context, batch []move, records map[int64]yd
 	if m.spec.FIFO {
 		p.ordered = make(map[uint64]route)
 	}
-	checked := make(map[Destination]error)
+	type result struct {
+		topic targetTopic
+		err   error
+	}
+	checked := make(map[Destination]result)
 	for _, v := range batch {
 		stored, ok := records[v.offset]
 		if !ok || v.abandoned {
@@ -112,15 +117,15 @@ func (m *queueSink) plan(ctx context.Context, batch []move, records map[int64]yd
 			p.ordered[v.sequence] = route{group: m.groupOf(&stored), topic: to.Topic}
 		}
 		if err == nil {
-			known := false
-			err, known = checked[to]
+			target, known := checked[to]
 			if !known {
-				err = m.checkTarget(ctx, &v, to)
-				checked[to] = err
+				target.topic, target.err = m.checkTarget(ctx, &v, to)
+				checked[to] = target
 			}
+			err = cmp.Or(target.err, target.topic.check(&record))
 		}
 		switch {
-		case errors.Is(err, errNoTarget):
+		case errors.Is(err, errNoTarget), errors.Is(err, errUnfit):
 			v.rejection = err
 			p.lost[to.Topic] = append(p.lost[to.Topic], v)
 			continue

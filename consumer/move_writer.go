@@ -64,6 +64,7 @@ type mover struct {
 	recorded uint64        // the journal has recorded the end of the moves up to this sequence number
 	progress broadcast     // notified when the field recorded grows
 	stopped  []stoppedGroup
+	dropped  []uint64 // sequence numbers of queued moves to abandon before the next batch
 }
 
 // add queues messages for writing to other queues. The journal must already have recorded their moves.
@@ -148,10 +149,16 @@ func (m *mover) run(ctx context.Context) {
 		}
 
 		m.mu.Lock()
-		m.abandon(rejected)
+		for _, v := range rejected {
+			m.abandon(v.sequence)
+		}
 		clear(m.queue[:done])
 		m.queue = m.queue[done:]
+		empty := len(m.queue) == 0
 		m.mu.Unlock()
+		if written > 0 || empty {
+			m.noteProgress()
+		}
 
 		// Wait until the journal has recorded the rejection. If a later message were written first, a restart could retry the
 		// rejected one. The target would then acknowledge it without storing it, because it has seen a higher sequence number.
@@ -166,7 +173,20 @@ func (m *mover) run(ctx context.Context) {
 func (m *mover) next(maxBytes int64) (batch []move, size int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	for _, sequence := range m.dropped {
+		m.abandon(sequence)
+	}
+	m.dropped = nil
+
+	// Abandoned moves cost nothing. They form batches of their own, so that they end even if no write succeeds.
 	n, rereads := 0, 0
+	for n < len(m.queue) && m.queue[n].abandoned {
+		n++
+	}
+	if n > 0 {
+		return m.queue[:n], 0
+	}
+
 	for n < min(len(m.queue), moveBatch) && rereads < moveRereads {
 		body, cached := m.bodies.Get(m.queue[n].offset)
 		bytes := max(m.queue[n].size, int64(len(body.Data)))
@@ -184,8 +204,9 @@ func (m *mover) next(maxBytes int64) (batch []move, size int64) {
 
 // dropBodies removes the messages that reached their target queues from the cache, and returns their number.
 func (m *mover) dropBodies(finished, rejected []move) (written int) {
+	isRejected := sequencesOf(rejected)
 	for _, v := range finished {
-		if !v.abandoned && !slices.ContainsFunc(rejected, func(r move) bool { return r.sequence == v.sequence }) {
+		if !v.abandoned && !isRejected[v.sequence] {
 			m.bodies.Take(v.offset)
 			written++
 		}

@@ -48,7 +48,7 @@ func (m *Machine) delete(offset int64, attempt uint32) Outcome {
 }
 
 // purge removes every message with offset < upto. A message on its way to another queue is spared, because its write may
-// be in progress.
+// be in progress; see dropObsoleteMoves for the exception.
 func (m *Machine) purge(upto int64) {
 	m.forgetAncestors()
 	if upto <= m.purged {

@@ -28,7 +28,8 @@ func (m *Machine) edit(in Input) {
 	var order redriveOrder
 	for _, p := range in.Picks {
 		n, s, ref := m.lookup(p.Offset)
-		if s == moving || (s == 0 && m.gone(p.Offset)) {
+		dropsMove := in.Kind == Discard && m.moveStalled(n, s)
+		if (s == moving && !dropsMove) || (s == 0 && m.gone(p.Offset)) {
 			continue
 		}
 
@@ -40,6 +41,8 @@ func (m *Machine) edit(in Input) {
 		}
 
 		switch {
+		case dropsMove:
+			m.dropMove(p.Offset, ref, uint64(m.nodes.nodes[n].at))
 		case in.Kind == ReleasePicks:
 			if s == visible || s == parked || uint32(m.nodes.nodes[n].receives) != p.Receives {
 				continue

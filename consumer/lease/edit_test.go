@@ -221,7 +221,7 @@ func (d *editDriver) check(t *rapid.T) {
 		case e.move != 0:
 			want = lease.Status{State: lease.StateInFlight, Moving: true}
 		case e.flying:
-			want = lease.Status{State: lease.StateInFlight, VisibleAt: e.until}
+			want = lease.Status{State: lease.StateInFlight, VisibleAt: e.until, Rejected: e.until == editNow+editHold}
 		case e.until > editNow:
 			want = lease.Status{State: lease.StateDelayed, VisibleAt: e.until}
 		default:

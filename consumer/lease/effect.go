@@ -39,6 +39,9 @@ const (
 	// Oversize reports that the message at Offset has Size bytes and fits in no response. If Sequence is set, the
 	// message is moving to the dead-letter queue. Otherwise it is held or, without Config.MoveOversize, was deleted.
 	Oversize
+	// MoveDropped reports that the message at Offset was removed during its stalled move with the number Sequence. The caller
+	// may leave it out of its writes once the ops of this step are durable.
+	MoveDropped
 )
 
 // Effect is an output of Step that the caller must act on. Deliveries is valid until the next Step.

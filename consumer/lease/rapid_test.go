@@ -54,6 +54,7 @@ func checkModel(t *testing.T, cfg lease.Config, rounds int) {
 			"moved":      d.moved,
 			"move out":   d.moveOut,
 			"unmovable":  d.unmovable,
+			"stall":      d.stall,
 			"hold":       d.hold,
 			"ended":      d.ended,
 			"configure":  d.configure,
@@ -191,6 +192,8 @@ func (d *driver) step(t *rapid.T, in lease.Input) {
 		d.q.moved(in.Sequence)
 	case lease.Unmovable:
 		d.q.unmovable(in.Offset, in.Visibility)
+	case lease.Stalled:
+		d.q.dropObsoleteMoves(in.Sequence)
 	case lease.Hold, lease.HoldOnly, lease.Unhold:
 		d.q.hold(in)
 	case lease.Sweep:
@@ -227,7 +230,7 @@ func (d *driver) follow(t *rapid.T, effects []lease.Effect, in lease.Input, want
 				t.Fatalf("answer %+v to %+v, want outcome %d", e, in, want)
 			}
 			response, deliveries = e, e.Deliveries
-		case lease.Move:
+		case lease.Move, lease.MoveDropped:
 		case lease.Oversize:
 			if err := d.q.oversize(e); err != nil {
 				t.Fatal(err)

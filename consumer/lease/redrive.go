@@ -40,6 +40,7 @@ type moves struct {
 	// may have rejected by then. It is empty if no move was unfinished.
 	resumed  uint64
 	rejected []int64
+	stall    stall
 }
 
 func newMoves() moves { return moves{next: 1} }
@@ -297,20 +298,8 @@ func (m *Machine) unmovable(offset, ms int64) {
 	x := &m.nodes.nodes[n]
 
 	// Purges and expiry skipped the message while it was being moved, so apply them now.
-	expired := false
-	if ref != 0 {
-		sent := m.window.at(ref).sent()
-		expired = m.expired(sent) || m.expiredEarlier(offset, sent)
-	}
-	if offset < m.purged || expired {
-		m.emit(Op{Kind: OpDelete, Offset: offset, Count: 1})
-		m.moves.end(x.at)
-		if ref != 0 {
-			m.remove(ref)
-			return
-		}
-		m.ahead.kill(m, offset, offset+1)
-		m.skip(m.cursor)
+	if m.obsolete(offset, ref) {
+		m.removeMoving(offset, ref, uint64(x.at))
 		return
 	}
 

@@ -39,6 +39,9 @@ func (m *Machine) Unconfirmed(now int64) bool {
 	if ok && at <= now {
 		return true
 	}
+	if sent := m.moves.stall.oldest; sent != 0 && m.expiresAt(sent) <= now {
+		return true
+	}
 	return m.expiry.unordered && m.expiresAt(m.expiry.oldest) <= now
 }
 

@@ -180,6 +180,8 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 		in = lease.Input{Kind: lease.MoveOut, Max: int(s.int(t, d, "max", 1)), Target: uint64(s.int(t, d, "target", 1)), Upto: s.int(t, d, "upto", 0)}
 	case "moved":
 		in = lease.Input{Kind: lease.Moved, Sequence: uint64(s.pos(t, d, 0))}
+	case "stalled":
+		in = lease.Input{Kind: lease.Stalled, Sequence: uint64(s.pos(t, d, 0))}
 	case "unmovable":
 		in = lease.Input{Kind: lease.Unmovable, Offset: s.pos(t, d, 0), Visibility: s.pos(t, d, 1)}
 	default:
@@ -236,6 +238,8 @@ func (s *story) step(in lease.Input) {
 				fmt.Fprintf(&s.out, " sequence %d", e.Sequence)
 			}
 			s.out.WriteByte('\n')
+		case lease.MoveDropped:
+			fmt.Fprintf(&s.out, "dropped %d sequence %d\n", e.Offset, e.Sequence)
 		case lease.Drained:
 			fmt.Fprintf(&s.out, "drained %s\n", name(e.Group))
 		case lease.Response:

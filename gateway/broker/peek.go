@@ -127,7 +127,8 @@ func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) 
 	out := operator.Message{
 		ID:        b.messageID(q, got.Position, m),
 		Partition: got.Partition, Offset: got.Offset,
-		State: StateNames()[got.State], Moving: got.Moving, TooLarge: got.TooLarge,
+		State: StateNames()[got.State], TooLarge: got.TooLarge,
+		Moving: got.Moving, Stalled: got.Stalled, Rejected: got.Rejected,
 		Sent:          cmp.Or(m.SentMillis, got.Written.UnixMilli()),
 		FirstReceived: cmp.Or(m.FirstReceivedMillis, got.FirstReceived), VisibleAt: got.VisibleAt,
 		ReceiveCount: m.ReceiveCount + int(got.Receives),

@@ -112,9 +112,12 @@ func (a Action) Verb() string { return strings.ToUpper(a.Name[:1]) + a.Name[1:] 
 // Route returns the action's URL path relative to a queue's URL, in the admin API and in the console.
 func (a Action) Route() string { return "messages/" + a.Name }
 
-// AppliesTo reports whether the action changes a message. No action changes a message that is being moved. A message that
-// is held for its size is treated as visible, because no client works on it.
+// AppliesTo reports whether the action changes a message. A message that is being moved can only be deleted, and only if
+// the move is stalled. A message that is held for its size is treated as visible, because no client works on it.
 func (a Action) AppliesTo(m *Message) bool {
+	if m.Stalled {
+		return a.Input == lease.Discard
+	}
 	if m.TooLarge {
 		return slices.Contains(a.States, StateVisible)
 	}

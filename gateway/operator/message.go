@@ -29,6 +29,11 @@ type Message struct {
 	State string `json:"state"`
 	// Moving reports whether it is in flight because it is being moved to another queue.
 	Moving bool `json:"moving"`
+	// Stalled reports whether it is being moved, and the other queue's disk is full or its writes have failed for a minute.
+	// It can then be deleted. See docs/guarantees.md#messages-that-move-to-another-queue.
+	Stalled bool `json:"stalled,omitempty"`
+	// Rejected reports whether it is in flight because the queue that it was to be moved to has rejected it, or is missing.
+	Rejected bool `json:"rejected,omitempty"`
 	// TooLarge reports whether it is held in flight because it exceeds `receive.max_response_bytes`. It can be deleted or
 	// redriven. See docs/edge-cases.md#receives.
 	TooLarge bool `json:"too_large,omitempty"`
