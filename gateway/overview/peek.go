@@ -103,10 +103,12 @@ func (o *Overview) BlockedGroups(ctx context.Context, name string, query admin.M
 	for i := range page.Entries {
 		e := &page.Entries[i]
 		reason := admin.BlockedByParent // Only a parent partition can block a group whose first message is visible.
-		switch e.Message.State {
-		case operator.StateInFlight:
+		switch {
+		case e.Message.Moving:
+			reason = admin.BlockedMoving
+		case e.Message.State == operator.StateInFlight:
 			reason = admin.BlockedInFlight
-		case operator.StateDelayed:
+		case e.Message.State == operator.StateDelayed:
 			reason = admin.BlockedDelayed
 		}
 		list.Groups = append(list.Groups, admin.BlockedGroup{

@@ -184,8 +184,11 @@ const poisonAdvice = `  Possible poison message: it is received again and again,
 // printGroup prints what one partition knows of a group. After a split, a group can be in several partitions.
 func printGroup(out *bytes.Buffer, g *admin.BlockedGroup) {
 	state := "is blocked"
-	if g.Reason == admin.BlockedByParent {
+	switch g.Reason {
+	case admin.BlockedByParent:
 		state = "must first finish its messages from before a split"
+	case admin.BlockedMoving:
+		state = "waits until its dead-letter queue or another destination has stored a message"
 	}
 
 	printLine(out, "Group %s %s (%s); later messages: %d in partition %d", g.Group, state, g.Reason, g.Waiting, g.Message.Partition)
@@ -211,6 +214,12 @@ func printMessage(out *bytes.Buffer, m *operator.Message) {
 	state := m.State
 	if m.Moving {
 		state += ", moving to another queue"
+	}
+	if m.Stalled {
+		state += " that cannot store it at present"
+	}
+	if m.Rejected {
+		state += ", held because another queue has rejected it"
 	}
 	if m.TooLarge {
 		state += ", held because it exceeds receive.max_response_bytes"
