@@ -39,13 +39,8 @@ func (t targetTopic) check(r *codec.Record) error {
 	if len(t.codecs) > 0 && !slices.Contains(t.codecs, r.Codec) {
 		return fmt.Errorf("%w: its codec is %d, and the topic supports only %v", errUnfit, r.Codec, t.codecs)
 	}
-
-	size := 0
-	for _, item := range r.Metadata {
-		size += len(item.Key) + len(item.Value)
-	}
-	if size > codec.MaxMetadataBytes {
-		return fmt.Errorf("%w: its metadata has %d bytes, and the limit is %d", errUnfit, size, codec.MaxMetadataBytes)
+	if !r.Fits() {
+		return fmt.Errorf("%w: its metadata exceeds YDB's limit of %d bytes or 1,000 items", errUnfit, codec.MaxMetadataBytes)
 	}
 	return nil
 }

@@ -13,11 +13,11 @@ import (
 	"sqsgate/partition"
 )
 
-// unfitLetter returns a message that is accepted, but whose copy is not. The argument says why.
+// unfitLetter returns a message that is accepted, but whose copy is not. The argument says why. It must be stored as
+// gzip, which it is not, so that its metadata cannot go into an envelope.
 func (s *stack) unfitLetter(reason, group string) partition.Message {
 	r := s.record(message{body: "unfit", group: group})
 	if reason == "metadata" {
-		r.Codec = codec.Gzip // The copy cannot take its metadata into an envelope.
 		r.Metadata = append(r.Metadata, codec.Item{Key: "h", Value: []byte(strings.Repeat("v", codec.MaxMetadataBytes-40))})
 	}
 	return partition.Message{Record: r}
