@@ -59,6 +59,7 @@ func (b *Broker) catalogOptions() catalog.Options {
 	o.Database = b.Database
 	o.Clock = b.Clock
 	o.Journals = journals{b}
+	o.HasOldBacklog = b.loadExpiresBacklog
 	o.OnChange = func(q catalog.Queue, deleted bool) {
 		b.Topics.QueueChanged(&q, deleted)
 		b.queueChanged(q, deleted)
