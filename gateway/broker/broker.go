@@ -82,8 +82,8 @@ type Broker struct {
 	opts            Options
 	queues          queueCache
 	purged, deleted *cooldown
-	recent          recentWrites // by Queue.topicKey
-	published       recentWrites // by the catalog name of the SNS topic
+	recent          recentWrites[string] // by Queue.topicKey
+	published       recentWrites[snsTopic]
 	throttled       ownerThrottling
 	subscribed      subscriptionIndex
 	subscribing     firstSubscribes

@@ -26,14 +26,22 @@ const (
 	reportWait = 200 * time.Millisecond
 )
 
+// snsTopic identifies an SNS topic. The offsets of an earlier topic with the same name do not apply to it.
+type snsTopic struct {
+	name        string // in the catalog
+	incarnation uint64
+}
+
+func (q *Queue) asSNSTopic() snsTopic { return snsTopic{q.Name, q.Incarnation} }
+
 // awaitDeliveries lets a short poll that follows Publish find the message, as a poll that follows SendMessage would.
 // It waits briefly until the SNS messages published through this gateway have reached q. The result is true if
 // a subscription reports that it has written to q.
 func (b *Broker) awaitDeliveries(ctx context.Context, q *Queue) (delivered bool) {
 	ctx, cancel := context.WithTimeout(ctx, deliveriesTimeout)
 	defer cancel()
-	for _, name := range b.published.topics() {
-		topic, _ := topics.NameOf(name)
+	for _, published := range b.published.topics() {
+		topic, _ := topics.NameOf(published.name)
 		subscription, ok := b.Topics.CursorOf(topic, q.Name)
 		if !ok {
 			continue
@@ -67,7 +75,7 @@ func (b *Broker) AwaitPublications(ctx context.Context, q *Queue) {
 // reached a queue. It needs no DescribeTopic call.
 func (b *Broker) awaitOwnPublications(ctx context.Context, q *Queue) {
 	b.awaitTopics(ctx, q, func(_ context.Context, source *Queue) ([]forward.Written, error) {
-		return b.published.of(source.Name), nil
+		return b.published.of(source.asSNSTopic()), nil
 	})
 }
 

@@ -111,7 +111,7 @@ func (b *Broker) ownWrites(q *Queue, op *operation) []forward.Written {
 	case recentSends:
 		return b.recent.of(q.topicKey)
 	case recentPublications:
-		return slices.Concat(op.published, b.published.of(q.Name))
+		return slices.Concat(op.published, b.published.of(q.asSNSTopic()))
 	case noWrites:
 	}
 	return nil

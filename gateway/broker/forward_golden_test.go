@@ -161,7 +161,7 @@ func goldenSender(t *testing.T) (*Broker, *Queue) {
 	t.Cleanup(b.Homes.Close)
 	q := &Queue{Queue: catalog.Queue{Name: "q", Topic: "/local/q", Incarnation: 9}}
 	b.recent.note(q.topicKey, 1, 100)
-	b.published.note(q.Name, 2, 200)
+	b.published.note(q.asSNSTopic(), 2, 200)
 	return b, q
 }
 
@@ -182,7 +182,7 @@ func TestGoldenOperations(t *testing.T) {
 		want := e.op
 		want.longPoll = false // Only the sender knows it.
 		if want.kind == opReport {
-			want.published = b.published.of(q.Name)
+			want.published = b.published.of(q.asSNSTopic())
 		}
 		if got := operationOf(w); !reflect.DeepEqual(*got, want) {
 			t.Errorf("%s arrives as %+v, want %+v", e.name, *got, want)

@@ -154,7 +154,7 @@ func (b *Broker) runEdit(ctx context.Context, q *Queue, op operation) outcome {
 }
 
 func (b *Broker) runReport(ctx context.Context, q *Queue, op operation) outcome {
-	published := offsets(op.published, b.published.of(q.Name))
+	published := offsets(op.published, b.published.of(q.asSNSTopic()))
 	if op.target == 0 {
 		report := b.Topics.Report(ctx, q.Name, 0, published)
 		if len(op.published) > 0 {

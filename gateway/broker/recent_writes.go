@@ -20,10 +20,10 @@ const (
 )
 
 // recentWrites gives clients read-your-writes consistency. It tracks the latest offsets written through this gateway,
-// which are attached to the receives and message counts that it forwards to other gateways.
-type recentWrites struct {
+// which are attached to the receives and message counts that it forwards to other gateways. K identifies a topic.
+type recentWrites[K comparable] struct {
 	mu     sync.RWMutex
-	by     map[string]*recentTopic
+	by     map[K]*recentTopic
 	latest atomic.Int64 // time of the last write, as a clock.Steady value
 	missed atomic.Int64 // when a recent write was last left out or evicted, as a clock.Steady value
 }
@@ -49,7 +49,7 @@ func (t *recentTopic) raise(partition, offset int64, now time.Time) bool {
 	return end != nil
 }
 
-func (r *recentWrites) note(topic string, partition, offset int64) {
+func (r *recentWrites[K]) note(topic K, partition, offset int64) {
 	now := time.Now()
 	r.latest.Store(clock.Steady(now))
 	r.mu.RLock()
@@ -62,7 +62,7 @@ func (r *recentWrites) note(topic string, partition, offset int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.by == nil {
-		r.by = make(map[string]*recentTopic)
+		r.by = make(map[K]*recentTopic)
 	}
 	t = r.by[topic]
 	if t == nil || t.expired(now) {
@@ -82,16 +82,16 @@ func (r *recentWrites) note(topic string, partition, offset int64) {
 	}
 }
 
-func (r *recentWrites) miss(now time.Time) { r.missed.Store(clock.Steady(now)) }
+func (r *recentWrites[K]) miss(now time.Time) { r.missed.Store(clock.Steady(now)) }
 
 // hasAllSince reports whether every write since the given time is still tracked.
-func (r *recentWrites) hasAllSince(began time.Time) bool {
+func (r *recentWrites[K]) hasAllSince(began time.Time) bool {
 	return time.Since(began) < recentFor && r.missed.Load() < clock.Steady(began)
 }
 
 // evict evicts all expired topics, or an arbitrary one if there are none.
-func (r *recentWrites) evict(now time.Time) {
-	maps.DeleteFunc(r.by, func(_ string, t *recentTopic) bool { return t.expired(now) })
+func (r *recentWrites[K]) evict(now time.Time) {
+	maps.DeleteFunc(r.by, func(_ K, t *recentTopic) bool { return t.expired(now) })
 	for topic := range r.by {
 		if len(r.by) < recentTopics {
 			return
@@ -101,7 +101,7 @@ func (r *recentWrites) evict(now time.Time) {
 	}
 }
 
-func (r *recentWrites) of(topic string) []forward.Written {
+func (r *recentWrites[K]) of(topic K) []forward.Written {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	t := r.by[topic]
@@ -116,12 +116,14 @@ func (r *recentWrites) of(topic string) []forward.Written {
 }
 
 // any reports whether anything was written within the duration recentFor.
-func (r *recentWrites) any() bool { return time.Since(clock.FromSteady(r.latest.Load())) <= recentFor }
+func (r *recentWrites[K]) any() bool {
+	return time.Since(clock.FromSteady(r.latest.Load())) <= recentFor
+}
 
 // topics returns the topics with recent writes, and evicts the others.
-func (r *recentWrites) topics() []string {
+func (r *recentWrites[K]) topics() []K {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.by, func(_ string, t *recentTopic) bool { return t.expired(time.Now()) })
+	maps.DeleteFunc(r.by, func(_ K, t *recentTopic) bool { return t.expired(time.Now()) })
 	return slices.Collect(maps.Keys(r.by))
 }

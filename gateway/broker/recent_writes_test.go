@@ -14,7 +14,7 @@ import (
 func TestRecentWrites(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var r recentWrites
+		var r recentWrites[string]
 		r.note("a", 0, 7)
 		r.note("a", 0, 5)
 		if got := r.of("a"); len(got) != 1 || got[0] != (forward.Written{Offset: 7}) || r.of("b") != nil {

@@ -29,7 +29,7 @@ func (b *Broker) Send(ctx context.Context, q *Queue, messages []codec.Message, r
 		return b.write(ctx, q, messages, requestBytes, opts)
 	}
 	if entry.Is(q.Name) {
-		defer b.published.note(q.Name, unknownPartition, 0) // only the topic's owner knows the offsets
+		defer b.published.note(q.asSNSTopic(), unknownPartition, 0) // only the topic's owner knows the offsets
 	}
 	// The copy lets the caller keep its messages on the stack.
 	op := &operation{kind: opSend, messages: slices.Clone(messages), requestBytes: requestBytes, writeOptions: opts}
@@ -112,7 +112,7 @@ func (b *Broker) store(ctx context.Context, q *Queue, records []partition.Messag
 func (b *Broker) wrote(q *Queue, r *partition.Result) {
 	b.Consumer.Wrote(q.Topic, r.Partition, r.Offset)
 	if entry.Is(q.Name) {
-		b.published.note(q.Name, r.Partition, r.Offset)
+		b.published.note(q.asSNSTopic(), r.Partition, r.Offset)
 	} else {
 		b.recent.note(q.topicKey, r.Partition, r.Offset)
 	}
