@@ -27,7 +27,7 @@ func (b *Broker) Counts(ctx context.Context, q *Queue) (consumer.Counts, error) 
 
 // RecentCounts is a cheaper Counts for clients that poll. It caches the topic's offsets for the duration recentFor, and
 // can miss messages that other gateways or applications wrote in that time. If the queue looks empty, it counts again
-// with fresh offsets, so that clients do not wrongly conclude that the queue is drained.
+// with fresh offsets and with the SNS messages that are owed to it, so that clients do not wrongly conclude that it is drained.
 func (b *Broker) RecentCounts(ctx context.Context, q *Queue) (consumer.Counts, error) {
 	if offsets, ok := b.reusedOffsets(ctx, q); ok {
 		counts, err := b.countsAt(ctx, q, offsets)
@@ -37,12 +37,13 @@ func (b *Broker) RecentCounts(ctx context.Context, q *Queue) (consumer.Counts, e
 	}
 
 	began := time.Now()
-	b.AwaitPublications(ctx, q)
+	owed := b.AwaitPublications(ctx, q)
 	offsets := b.describeForCount(ctx, q)
 	if len(offsets) > 0 {
 		q.described.Store(&describedOffsets{began: began, offsets: offsets})
 	}
-	return b.countsAt(ctx, q, offsets)
+	counts, err := b.countsAt(ctx, q, offsets)
+	return owed.AddTo(counts), err
 }
 
 // reusedOffsets returns the cached partition offsets, updated with this gateway's later sends and moves. It returns

@@ -3,12 +3,15 @@ package broker
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"sqsgate/consumer"
 	"sqsgate/gateway/broker/forward"
 	"sqsgate/gateway/sns/topics"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/partition"
 )
 
@@ -64,11 +67,23 @@ func (b *Broker) noteDeliveries(q *Queue, o *outcome) bool {
 	return len(o.report.Wrote) > 0
 }
 
+// Owed estimates how many SNS messages a queue's healthy subscriptions have yet to process. Their filters may reject some.
+type Owed int64
+
+// AddTo returns a queue's counts, with the owed messages as delayed ones if the queue is empty. Clients would otherwise
+// conclude that it is drained. The queue must have been counted after o, so that no message is missing from both.
+func (o Owed) AddTo(counts consumer.Counts) consumer.Counts {
+	if counts == (consumer.Counts{}) {
+		counts.Delayed = int64(o)
+	}
+	return counts
+}
+
 // AwaitPublications waits until the SNS messages published through any gateway have reached a queue, so
 // that the caller's next operation finds them. It does not wait for a subscription that is failing, or
-// for longer than publicationsTimeout.
-func (b *Broker) AwaitPublications(ctx context.Context, q *Queue) {
-	b.awaitTopics(ctx, q, b.unfinishedPublications)
+// for longer than publicationsTimeout. It returns what is still to come.
+func (b *Broker) AwaitPublications(ctx context.Context, q *Queue) Owed {
+	return b.awaitTopics(ctx, q, b.unfinishedPublications)
 }
 
 // awaitOwnPublications waits until the SNS messages recently published through this gateway have
@@ -99,48 +114,63 @@ func lastUncommitted(described []forward.Offsets) (last []forward.Written) {
 	return last
 }
 
-// awaitTopics runs awaitTopic for each topic that a queue is subscribed to.
-func (b *Broker) awaitTopics(ctx context.Context, q *Queue, list listPublications) {
-	subscribed := b.subscribed.topicsOf(b.Catalog, q.Name)
-	if len(subscribed) == 0 {
-		return
+// awaitTopics runs awaitTopic for each subscription of a queue.
+func (b *Broker) awaitTopics(ctx context.Context, q *Queue, list listPublications) Owed {
+	subscriptions := b.subscribed.of(b.Catalog, b.DefaultConsumer, q.Name)
+	if len(subscriptions) == 0 {
+		return 0
 	}
 	ctx, cancel := context.WithTimeout(ctx, publicationsTimeout)
 	defer cancel()
+
+	var owed atomic.Int64
 	var g errgroup.Group
 	g.SetLimit(awaitedTopics)
-	for _, topic := range subscribed {
+	for _, name := range subscriptions {
 		if ctx.Err() != nil {
 			break
 		}
-		g.Go(func() error { return b.awaitTopic(ctx, q, topic, list) })
+		g.Go(func() error {
+			left, err := b.awaitTopic(ctx, q, name, list)
+			owed.Add(left)
+			return err
+		})
 	}
 	_ = g.Wait() // After an error, the caller's operation still runs, and misses only undelivered messages.
+	return Owed(owed.Load())
 }
 
-// awaitTopic waits until a queue's subscription has processed the listed SNS messages of a topic.
-func (b *Broker) awaitTopic(ctx context.Context, q *Queue, topic string, list listPublications) error {
-	subscription, ok := b.Topics.CursorOf(topic, q.Name)
+// awaitTopic waits until a subscription of q, given by its name in the catalog, has processed the listed SNS messages of
+// its topic. It returns the last known topics.Report.Owed, even with an error.
+func (b *Broker) awaitTopic(ctx context.Context, q *Queue, name string, list listPublications) (owed int64, err error) {
+	topic, queue := entry.Split(name)
+	subscription, ok := b.Topics.CursorOf(topic, queue)
 	if !ok {
-		return nil
+		return 0, nil
 	}
 	source, err := b.LookupTopic(ctx, topic)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	published, err := list(ctx, source)
 	if err != nil {
-		return err
+		return 0, err
 	}
+
+	owed = int64(len(published)) // Until the owner responds, each partition may have a message for q.
 	op := &operation{kind: opReport, target: subscription, published: published}
 	for len(op.published) > 0 && ctx.Err() == nil {
 		o := b.report(ctx, topic, op)
+		if o.err != nil {
+			return owed, o.err
+		}
 		b.noteDeliveries(q, &o)
+		owed = o.report.Owed
 		if !o.pending {
-			return o.err
+			break
 		}
 	}
-	return nil
+	return owed, nil
 }
 
 // topicReport returns the statuses of an SNS topic's subscriptions.

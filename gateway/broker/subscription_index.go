@@ -1,33 +1,36 @@
 package broker
 
 import (
+	"strings"
 	"sync"
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/sns/entry"
 )
 
-// subscriptionIndex finds the SNS topics that a queue is subscribed to. The catalog orders subscriptions by
-// topic, so the index is rebuilt on the first use after a change. The zero value is ready to use.
+// subscriptionIndex finds the subscriptions of a queue. The catalog orders them by topic, so the index is rebuilt on
+// the first use after a change. The zero value is ready to use.
 type subscriptionIndex struct {
 	mu       sync.Mutex
-	position int64               // position of the catalog's log when topics was built
-	topics   map[string][]string // by the name of the queue
+	position int64               // position of the catalog's log when names was built
+	names    map[string][]string // by the canonical name of the queue
 }
 
-// topicsOf returns the SNS topics that a queue is subscribed to. The caller must not modify the slice.
-func (x *subscriptionIndex) topicsOf(c *catalog.Catalog, queue string) []string {
+// of returns the names that a queue's subscriptions have in the catalog. The caller must not modify the slice.
+func (x *subscriptionIndex) of(c *catalog.Catalog, defaultConsumer, queue string) []string {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	position := c.Position()
-	if x.topics != nil && x.position == position {
-		return x.topics[queue]
+	if x.names != nil && x.position == position {
+		return x.names[queue]
 	}
 	x.position = position
-	x.topics = make(map[string][]string)
+	x.names = make(map[string][]string)
+	suffix := "@" + defaultConsumer
 	for subscription := range c.SNS().Subscriptions(entry.Subscriptions) {
-		topic, target := entry.Split(subscription.Name)
-		x.topics[target] = append(x.topics[target], topic)
+		_, target := entry.Split(subscription.Name)
+		target = strings.TrimSuffix(target, suffix)
+		x.names[target] = append(x.names[target], subscription.Name)
 	}
-	return x.topics[queue]
+	return x.names[queue]
 }

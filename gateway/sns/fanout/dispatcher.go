@@ -370,19 +370,26 @@ func (d *dispatcher) refresh() {
 
 // passed reports whether a caller can stop waiting for a subscription to deliver the message at an offset: the message
 // is processed, or the subscription is failing, paused or far behind. It adds the last offsets written to the
-// subscribed queue to the map.
-func (d *dispatcher) passed(id uint64, offset int64, wrote map[int64]int64) bool {
+// subscribed queue to the map. owed is that of Topic.Await.
+func (d *dispatcher) passed(id uint64, offset int64, wrote map[int64]int64) (_ bool, owed int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.refresh()
 	c := d.cursors[id]
-	if c == nil {
-		return d.started
+	switch {
+	case !d.started:
+		return false, owedIfUnknown
+	case c == nil:
+		return true, 0
 	}
 	for partition, last := range c.wrote {
 		wrote[partition] = max(wrote[partition], last)
 	}
-	return c.position() > offset || c.stalled || c.Held || c.worker.lags()
+
+	if !c.Held && c.isHealthy() {
+		owed = max(0, offset+1-c.position())
+	}
+	return c.position() > offset || c.stalled || c.Held || c.worker.lags(), owed
 }
 
 // addPositions adds this partition to each subscription's positions. It reports whether any of them follows messages that

@@ -25,3 +25,9 @@ func needsOperator(err error) bool {
 	}
 	return errors.As(err, new(settingsError)) || errors.Is(err, ydb.ErrHidden) || partition.IsLasting(err)
 }
+
+// isHealthy reports whether the subscribed queue will get its pending messages if nobody intervenes.
+func (s *Subscription) isHealthy() bool {
+	failure := s.failure.Load()
+	return failure == nil || (!needsOperator(*failure) && !errors.As(*failure, new(*deniedError)))
+}

@@ -221,17 +221,30 @@ func (t *Topic) await(ctx context.Context, recheck time.Duration, done func() bo
 }
 
 // Await waits until a subscription has processed the SNS messages up to the given offsets, by partition, unless it
-// is stalled or ctx ends. It returns the last offsets that the subscription has written to its queue.
-func (t *Topic) Await(ctx context.Context, id uint64, published map[int64]int64) (wrote map[int64]int64) {
+// is stalled, far behind, or ctx ends. It returns the last offsets that the subscription has written to its queue, and how many
+// of these messages it may still deliver without an operator's help.
+func (t *Topic) Await(ctx context.Context, id uint64, published map[int64]int64) (wrote map[int64]int64, owed int64) {
 	wrote = make(map[int64]int64)
 	for partition, offset := range published {
-		t.await(ctx, time.Second, func() bool {
-			d, finished := t.dispatcher(partition)
-			return finished || (d != nil && d.passed(id, offset, wrote))
+		var left int64
+		t.await(ctx, time.Second, func() (passed bool) {
+			switch d, finished := t.dispatcher(partition); {
+			case finished:
+				passed, left = true, 0
+			case d == nil:
+				left = owedIfUnknown
+			default:
+				passed, left = d.passed(id, offset, wrote)
+			}
+			return passed
 		})
+		owed += left
 	}
-	return wrote
+	return wrote, owed
 }
+
+// owedIfUnknown stands for the number of a subscription's pending messages in a partition that is not being delivered yet.
+const owedIfUnknown = 1
 
 // Positions returns the offset of the next message that each subscription has to process, by ID and partition. It omits the
 // positions that are not known, as in a partition that is not being delivered yet.

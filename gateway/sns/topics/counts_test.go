@@ -2,10 +2,15 @@ package topics_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+
+	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
+	"sqsgate/topicd"
 )
 
 // These tests count the messages of a subscribed queue.
@@ -34,4 +39,76 @@ func TestRecreatedTopicDoesNotSlowItsQueue(t *testing.T) {
 			}
 		})
 	}
+}
+
+// wantOnlyDelayed checks that a queue has no visible or in-flight messages, and compares its delayed count.
+func wantOnlyDelayed(s *teststack.Stack, queue, want string) {
+	s.T.Helper()
+	const prefix = "ApproximateNumberOfMessages"
+	response := s.Call("GetQueueAttributes", map[string]any{"QueueUrl": queue, "AttributeNames": []string{"All"}})
+	got, _ := response["Attributes"].(map[string]any)
+	if got[prefix] != "0" || got[prefix+"NotVisible"] != "0" || got[prefix+"Delayed"] != want {
+		s.T.Errorf("%s has %v visible, %v in-flight and %v delayed messages, want only %s delayed",
+			queue, got[prefix], got[prefix+"NotVisible"], got[prefix+"Delayed"], want)
+	}
+}
+
+func TestEmptyQueueCountsWhatItsSubscriptionsOwe(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := teststack.NewFleet(t, teststack.FleetOptions{Latency: latency, Log: new(testcheck.Log)}, "a", "b")
+		s := f.All[0].Stack
+		subscribeToVersion(s, "t", 1)
+		s.Declare(teststack.Declarations{Topics: []declared.Topic{{Name: "u", Subscriptions: []declared.Subscription{{Queue: "t@ydb-sqs-consumer"}}}}})
+		undo := s.Control.ThrottleWrites("/local/t", time.Hour)
+		publishEach(s, "t", event(1, 1), event(1, 1), event(1, 1))
+		publishEach(s, "u", "1")
+
+		for _, waited := range []time.Duration{0, 3 * time.Second, time.Minute} { // The writes are pending, late, and timed out.
+			testcheck.Elapse(waited)
+			for _, gateway := range f.All {
+				wantOnlyDelayed(gateway.Stack, "t", "4")
+			}
+		}
+
+		undo()
+		publishEach(s, "t", event(2, 1))
+		testcheck.Elapse(failingAfter)
+		if got := s.Drain("t"); len(got) != 4 {
+			t.Errorf("received %q, want 4 messages", got)
+		}
+		for _, gateway := range f.All {
+			wantOnlyDelayed(gateway.Stack, "t", "0")
+		}
+	})
+}
+
+func TestCountsReachZeroIfNothingWillArrive(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := distantStack(t)
+
+		// Another subscription keeps the filtered messages uncommitted.
+		subscribeToVersion(s, "filtered", 1)
+		s.CreateQueue("failing", nil)
+		s.CallSNS("Subscribe", teststack.SubscribeParams("filtered", "failing")...)
+		defer s.RejectWriteSessions("failing")()
+		for range 3 {
+			publishEach(s, "filtered", event(2, 1))
+			wantOnlyDelayed(s, "filtered", "0")
+		}
+
+		defer s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if p.Direction == topicd.FromClient && p.Method == "StreamRead" && p.Path == teststack.StateRoot+"/sns/unreadable" {
+				return topicd.Fault{Status: Ydb.StatusIds_UNAUTHORIZED}
+			}
+			return topicd.Fault{}
+		})()
+		subscribeNew(s, "unreadable")
+		publishEach(s, "unreadable", "1")
+
+		testcheck.Elapse(failingAfter)
+		wantOnlyDelayed(s, "failing", "0")
+		wantOnlyDelayed(s, "unreadable", "0")
+	})
 }

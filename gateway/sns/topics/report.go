@@ -15,6 +15,8 @@ type Report struct {
 	LagError string                    `json:"lag_error,omitempty"`
 	// Wrote holds the last offsets that one subscription has written to its queue, by partition.
 	Wrote map[int64]int64 `json:"wrote,omitempty"`
+	// Owed counts the awaited messages that this subscription has yet to process, unless it is denied or needs an operator.
+	Owed int64 `json:"owed,omitempty"`
 	// Progress accompanies Statuses if the request names published messages.
 	Progress *Progress `json:"progress,omitempty"`
 }
@@ -28,7 +30,11 @@ func (s *Service) Report(ctx context.Context, name string, subscription uint64, 
 		return new(Report)
 	}
 	if subscription != 0 {
-		return &Report{Wrote: s.fanOut(&q).Await(ctx, subscription, published)}
+		wrote, owed := s.fanOut(&q).Await(ctx, subscription, published)
+		if owed > 0 && s.lastingFailure(&q) != nil {
+			owed = 0
+		}
+		return &Report{Wrote: wrote, Owed: owed}
 	}
 	statuses, err := s.fanOut(&q).Statuses(ctx)
 	if err != nil {
