@@ -1,7 +1,7 @@
 package config
 
 import (
-	"fmt"
+	"slices"
 
 	"go.yaml.in/yaml/v3"
 
@@ -9,33 +9,24 @@ import (
 	"sqsgate/gateway/sns/declared"
 )
 
-// inheritedScopes warns of each FilterPolicy of the configuration that replaces a different saved policy, but keeps its
-// scope MessageBody. It takes the lists of topics before they are merged, because the scope looks declared afterwards.
-func inheritedScopes(own, saved *yaml.Node) (all []Warning) {
-	ownTopics, _ := decodeItems(own, topicsPath, decodeTopic)     // Decoding the merged list reports the error.
-	savedTopics, _ := decodeItems(saved, topicsPath, decodeTopic) // checkDefinition has validated the list.
-
-	type subscription struct{ topic, queue string }
-	savedAttributes := make(map[subscription]map[string]string)
-	for _, t := range savedTopics {
-		for _, s := range t.Subscriptions {
-			savedAttributes[subscription{t.Name, s.Queue}] = s.Attributes
-		}
+// withoutReplacedScope returns the saved attributes without their FilterPolicyScope, if the own ones replace the FilterPolicy
+// and name no scope. That policy then has the default scope, as it would without the saved file.
+func withoutReplacedScope(own, saved *yaml.Node) *yaml.Node {
+	ownAttributes, _ := textMap(own, subscriptionAttributeText)     // Decoding the merged list reports the error.
+	savedAttributes, _ := textMap(saved, subscriptionAttributeText) // checkDefinition has validated the list.
+	s := declared.Subscription{Attributes: ownAttributes}
+	if !s.ResetsScope(savedAttributes) || sameFilterPolicy(ownAttributes, savedAttributes) {
+		return saved
 	}
 
-	for _, t := range ownTopics {
-		for _, s := range t.Subscriptions {
-			earlier := savedAttributes[subscription{t.Name, s.Queue}]
-			if !s.InheritsBodyScope(earlier) || sameFilterPolicy(s.Attributes, earlier) {
-				continue
-			}
-
-			text := fmt.Sprintf("filters the subscription of queue %q to SNS topic %q on the message body, "+
-				"and the different FilterPolicy of --config inherits that scope: in --config, %s", s.Queue, t.Name, declared.ScopeRemedy)
-			all = append(all, Warning{Key: definitionsFlag, Text: text})
+	kept := *saved
+	kept.Content = nil
+	for entry := range slices.Chunk(mergedContent(saved, verbatim), 2) {
+		if entry[0].Value != sns.AttrFilterPolicyScope {
+			kept.Content = append(kept.Content, entry...)
 		}
 	}
-	return all
+	return &kept
 }
 
 // sameFilterPolicy compares the filter policies in two sets of attributes by content, as a repeated Subscribe does.

@@ -46,13 +46,17 @@ func overlayList(own, saved *yaml.Node, id string) *yaml.Node {
 // overlayField merges one field of a queue, topic or subscription.
 func overlayField(key string, own, saved *yaml.Node) *yaml.Node {
 	switch key {
-	case "attributes", "tags":
-		return overlayMapping(own, saved, func(_ string, value, _ *yaml.Node) *yaml.Node { return value })
+	case "attributes":
+		return overlayMapping(own, withoutReplacedScope(own, saved), ownValue)
+	case "tags":
+		return overlayMapping(own, saved, ownValue)
 	case "subscriptions":
 		return overlayList(own, saved, "queue")
 	}
 	return own
 }
+
+func ownValue(_ string, own, _ *yaml.Node) *yaml.Node { return own }
 
 // overlayMapping returns the entries of two mappings. combine returns the value of a key that both have.
 func overlayMapping(own, saved *yaml.Node, combine func(key string, own, saved *yaml.Node) *yaml.Node) *yaml.Node {

@@ -149,7 +149,12 @@ func planTopic(ctx context.Context, c *catalog.Catalog, d *declared.Topic, store
 func planSubscription(d *declared.Subscription, stored catalog.Queue) *updatePlan {
 	p := &updatePlan{stored: stored}
 	wanted, _ := sns.CheckSubscriptionAttributes(d.Attributes, nil) // declared.Check has validated the attributes.
-	p.addSteps(attributeChanges(d.Attributes, wanted, stored.Attributes), func(step map[string]string) error {
+	changes := attributeChanges(d.Attributes, wanted, stored.Attributes)
+	if d.ResetsScope(stored.Attributes) {
+		changes[sns.AttrFilterPolicyScope] = ""
+	}
+
+	p.addSteps(changes, func(step map[string]string) error {
 		_, err := sns.CheckSubscriptionAttributes(step, stored.Attributes)
 		return err
 	})

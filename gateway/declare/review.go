@@ -17,7 +17,7 @@ import (
 )
 
 // Review returns warnings about valid declarations: their conflicts with what o.Catalog has stored, the
-// subscriptions that cannot deliver, and the filter policies that inherit a stored scope. It changes nothing.
+// subscriptions that cannot deliver, and the filter policies that lose their stored scope. It changes nothing.
 // o.Catalog is nil if the stored state is unknown.
 func Review(ctx context.Context, o auth.Options, queues []Queue, topics []declared.Topic) []string {
 	r := review{catalog: o.Catalog, policies: auth.NewPolicies(o), queues: queues, topics: topics}
@@ -27,7 +27,7 @@ func Review(ctx context.Context, o auth.Options, queues []Queue, topics []declar
 	}
 
 	warnings = append(warnings, r.unwritableTargets(ctx)...)
-	warnings = append(warnings, r.inheritedScopes()...)
+	warnings = append(warnings, r.resetScopes()...)
 	for _, plan := range r.plans(ctx) {
 		for _, c := range plan.conflicts {
 			warnings = append(warnings, fmt.Sprintf("the declaration of %s conflicts with the stored state, so serve will not apply %s: %v",
@@ -111,24 +111,20 @@ func (r *review) unwritableTargets(ctx context.Context) (warnings []string) {
 	return warnings
 }
 
-// inheritedScopes returns a warning for each FilterPolicy that is declared without a scope, but applies to the message
-// body because of the stored one. On a new server, the same declaration would filter on the message attributes.
-func (r *review) inheritedScopes() (warnings []string) {
+// resetScopes returns a warning for each FilterPolicy that is declared without a scope, and so will stop applying to the
+// message body.
+func (r *review) resetScopes() (warnings []string) {
 	for _, t := range r.topics {
 		names := pending.SubscriptionNames(&t, r.policies.Names().DefaultConsumer)
 		for i, s := range t.Subscriptions {
 			stored, _ := pending.StoredSubscription(r.catalog, names[i])
-			if s.InheritsBodyScope(stored.Attributes) {
-				warnings = append(warnings, inheritedScopeWarning(stored.Name))
+			if s.ResetsScope(stored.Attributes) {
+				warnings = append(warnings, fmt.Sprintf("serve will apply the FilterPolicy of %s to the message attributes: "+
+					`to keep filtering on the body, declare "FilterPolicyScope: MessageBody"`, entry.Describe(stored.Name)))
 			}
 		}
 	}
 	return warnings
-}
-
-func inheritedScopeWarning(entryName string) string {
-	return fmt.Sprintf("the declared FilterPolicy of %s applies to the message body, because that scope is stored: %s",
-		entry.Describe(entryName), declared.ScopeRemedy)
 }
 
 // unwritable returns why the named queue cannot be written to (see broker.Unwritable), or "" if it

@@ -123,7 +123,7 @@ func TestReviewFindsASubscriptionByTheOtherNameOfItsQueue(t *testing.T) {
 		s.Declare(subscribing(longName, teststack.Attributes{"FilterPolicy": filter, "FilterPolicyScope": "MessageBody"}))
 
 		warnings := s.ReviewDeclarations(subscribing("q", teststack.Attributes{"FilterPolicy": filter}), "off")
-		if len(warnings) != 1 || !strings.Contains(warnings[0], declared.ScopeRemedy) {
+		if len(warnings) != 1 || !strings.Contains(warnings[0], "FilterPolicyScope: MessageBody") {
 			t.Errorf("got the warnings %q, want one about the stored scope", warnings)
 		}
 	})
@@ -138,7 +138,7 @@ func TestReviewComparesEachSubscriptionWithItsOwnStoredState(t *testing.T) {
 	subscriptions := []declared.Subscription{
 		{Queue: "unchanged", Attributes: teststack.Attributes{"FilterPolicy": flatFilter}},
 		{Queue: "conflicting", Attributes: teststack.Attributes{"FilterPolicyScope": "MessageAttributes"}},
-		{Queue: "inheriting", Attributes: teststack.Attributes{"FilterPolicy": flatFilter}},
+		{Queue: "rescoped", Attributes: teststack.Attributes{"FilterPolicy": flatFilter}},
 		{Queue: "new", Attributes: teststack.Attributes{"FilterPolicy": flatFilter}},
 	}
 
@@ -147,14 +147,14 @@ func TestReviewComparesEachSubscriptionWithItsOwnStoredState(t *testing.T) {
 			topic := s.CreateSNSTopic("t", nil)
 			s.SubscribeRaw(topic, "unchanged", "FilterPolicy", flatFilter)
 			s.SubscribeRaw(topic, "conflicting", "FilterPolicy", nestedFilter, "FilterPolicyScope", "MessageBody")
-			s.SubscribeRaw(topic, "inheriting", "FilterPolicy", flatFilter, "FilterPolicyScope", "MessageBody")
+			s.SubscribeRaw(topic, "rescoped", "FilterPolicy", flatFilter, "FilterPolicyScope", "MessageBody")
 
-			file := queuesFile("unchanged", "conflicting", "inheriting", "new")
+			file := queuesFile("unchanged", "conflicting", "rescoped", "new")
 			file.Topics = []declared.Topic{{Name: "t", Subscriptions: subscriptions}}
 			warnings := s.ReviewDeclarations(file, "off")
 
 			want := []string{
-				"queue inheriting to SNS topic t applies to the message body",
+				"queue rescoped to SNS topic t to the message attributes",
 				"queue conflicting to SNS topic t " + conflictWarning,
 			}
 			if !slices.EqualFunc(warnings, want, strings.Contains) {
