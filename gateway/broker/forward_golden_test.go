@@ -95,7 +95,8 @@ func goldenExchanges() []exchange {
 		LagError: "error", Wrote: map[int64]int64{3: 4},
 	}
 	progress := &topics.Progress{Next: map[uint64]map[int64]int64{5: {6: 7}}, Failure: "failure"}
-	denied := map[uint64]*fanout.Status{5: {Failure: "denied", DeadLettersSoon: true}}
+	denied := map[uint64]*fanout.Status{5: {Failure: "denied", Temporary: true}}
+	diskFull := map[uint64]*fanout.Status{5: {Failure: "full", Temporary: true, DiskFull: true}}
 	edit := func(action string, target uint64) operation {
 		picks := []forward.Pick{{Offset: 2, Receives: 3, Target: target}}
 		return operation{kind: opEdit, edit: &forward.Edit{Action: action, Partition: 1, Picks: picks}}
@@ -138,6 +139,8 @@ func goldenExchanges() []exchange {
 		{"report", operation{kind: opReport, target: 5}, outcome{report: report}},
 		{"report of progress", operation{kind: opReport}, outcome{report: &topics.Report{Progress: progress}}},
 		{"report of a denial", operation{kind: opReport}, outcome{report: &topics.Report{Statuses: denied}}},
+		{"report of a full disk", operation{kind: opReport}, outcome{report: &topics.Report{Statuses: diskFull}}},
+		{"report of owed messages", operation{kind: opReport, target: 5}, outcome{report: &topics.Report{Owed: 6}}},
 		{"watch", operation{kind: opWatch, receive: consumer.ReceiveRequest{Wait: time.Second}}, outcome{}},
 		{"watch of a backlog", operation{kind: opWatch, backlog: true, receive: consumer.ReceiveRequest{Wait: time.Second}}, outcome{pending: true}},
 		{"repeat with a unique sequence number", operation{kind: opRepeat, receive: receive}, received},
