@@ -5,7 +5,7 @@
 // A [Declarer] compares each declaration with the catalog (plan.go), and makes and logs the changes (apply.go).
 // MessageRetentionPeriod needs more care, because a wrong value expires messages. It is set before a queue is first
 // read (first_period.go), is not shortened while there is a backlog (retention.go), and is retried if YDB denies it
-// (denied.go).
+// (denied.go). SNS deliveries wait for a declared policy (pending_policy.go).
 //
 // [Check], [CheckPolicies], [CheckChange], [Warnings] and [Review] change nothing and need no server, so
 // `sqsgate check` uses them too.

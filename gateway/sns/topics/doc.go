@@ -8,6 +8,9 @@
 // gateway that owns the topic reads it, and package fanout delivers the messages (followed.go). A subscription from
 // release 0.3 has a dedicated YDB consumer until it is converted to a cursor (migrate_own_consumer.go).
 //
+// Delivery depends on what held when a message was published. A subscription therefore stores its replaced settings
+// (replaced.go), and the Service remembers when the policies of queues changed (policy_changes.go).
+//
 // One goroutine (service.go) starts the consumers. It runs only while there are subscriptions. Service.mu guards the
 // maps of running deliveries, and is not held during I/O. Service.targets serializes the subscription changes that
 // could create a delivery loop. No lock is taken while queues.mu or policyChanges.mu is held.
