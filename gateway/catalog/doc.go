@@ -53,6 +53,8 @@
 //
 // Package internal/scheme makes the unary calls to YDB, and retries them.
 //
+// A topic is dropped with its last entry only if a gateway has created it; own_topic.go establishes that.
+//
 // A topic created by another application, including a table's changefeed, is adopted as a queue if it has the queue's
 // YDB consumer (similar to a Kafka consumer group): the periodic scan or Get appends a record for it. A queue whose
 // topic or consumer was dropped externally is "orphaned": it leaves the catalog, but its journal is kept for an hour.

@@ -222,7 +222,7 @@ func TestRollbackKeepsATopicThatAnotherProgramHasJustCreated(t *testing.T) {
 			}
 			return topicd.Fault{Status: Ydb.StatusIds_BAD_REQUEST}
 		})
-		if _, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "q"}); !errors.Is(err, catalog.ErrRejected) {
+		if _, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "q", Attributes: attributes{unread: "1209600"}}); !errors.Is(err, catalog.ErrRejected) {
 			t.Fatalf("Create: %v, want ErrRejected", err)
 		}
 		if topic := s.describe("/local/q"); topic == nil || len(topic.GetConsumers()) > 0 {

@@ -38,7 +38,7 @@ func needOf(e *replica.Entry, s settings) need {
 	n := need{consumer: e.Consumer, unread: s.availability, binding: s.retentionAsked || e.OnOwnTopic()}
 	if e.IsSNSTopic() {
 		n.unread = snsTopicAvailability
-		if e.MayCreateOrDropTopic() {
+		if e.MayCreateTopic() {
 			n.base = s.topicRetention
 		}
 	}

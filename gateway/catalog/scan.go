@@ -129,6 +129,7 @@ func (w *scanner) scan(ctx context.Context) (failed []error) {
 		func(ctx context.Context) []error { return w.checkKnown(ctx, found) },
 		func(ctx context.Context) []error { return w.adoptNew(ctx, found) },
 		w.removeOrphaned,
+		func(ctx context.Context) []error { return add(nil, w.forgetDroppedTopics(ctx, found)) },
 		w.log.DropFutureCutoffs,
 		w.retireAll,
 		w.retainer.recheckRetention,

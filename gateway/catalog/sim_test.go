@@ -38,7 +38,7 @@ var (
 // version of YDB, whose descriptions may fail or be incomplete, and whose drops may have no effect.
 // Another application's directory is private. Every response must stay true:
 // a created queue keeps its topic and journal until it is deleted, and a deleted queue
-// loses both and does not reappear.
+// loses both and does not reappear. Further paths are shared with another application; see simContest.
 func TestSimulation(t *testing.T) {
 	testsize.Long(t)
 	var hits testfault.Hits
@@ -52,7 +52,8 @@ func TestSimulation(t *testing.T) {
 	}
 	if ran >= 40 {
 		hits.Require(t, "stall before a stream", "stall before a request", "stall before a response", "restart during a call",
-			"IncompleteDescriptions", "FailLookups", "SkipChanges", "FailChangeLookups", "DenyDirectory")
+			"IncompleteDescriptions", "FailLookups", "SkipChanges", "FailChangeLookups", "DenyDirectory",
+			"own topic", "foreign topic", "denied creation", "topic created during a creation", "own topic replaced")
 	}
 }
 
@@ -64,6 +65,12 @@ type simulation struct {
 	gateways []*simGateway
 	log      strings.Builder
 	began    time.Time
+
+	observer *catalog.Catalog // a gateway without faults or clients
+	changing chan struct{}    // a lock that makes it known who has created a topic, and which one is dropped
+	foreign  sync.Map         // the ydb.TopicID values of the other application's topics
+	late     sync.Map         // those of topics that a stalled gateway has created for a deleted queue
+	deleted  sync.Map         // the incarnations whose deletion has begun
 }
 
 // simGateway is one gateway. Its catalog is replaced when it restarts.
@@ -76,6 +83,8 @@ type simGateway struct {
 	life    context.Context // of the calls of its clients
 	stop    func()
 	until   time.Time // it is held up
+
+	creating sync.Map // by topic, the incarnation that the gateway has last begun to create
 }
 
 func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits, keep testfault.Keep) *simulation {
@@ -84,6 +93,8 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits, keep testfau
 	s := newServerWith(t, func(o *topicd.Options) { o.Profile = profile })
 	s.control.OnHit(func(h topicd.Hit) { hits.Add(h.Fault, 1) })
 	w := &simulation{server: s, hits: hits, rnd: rand.New(rand.NewPCG(seed, 1)), began: time.Now()} //nolint:gosec // not for security
+	w.changing = make(chan struct{}, 1)
+	w.observer, _ = s.gateway(func(o *catalog.Options) { o.Logger = nil })
 	for i := range 2 + w.roll(2) {
 		g := &simGateway{w: w, name: fmt.Sprint("g", i)}
 		g.start()
@@ -114,12 +125,15 @@ func (g *simGateway) start() {
 	c, err := catalog.New(catalog.Options{
 		Topics: Ydb_Topic_V1.NewTopicServiceClient(conn), Scheme: Ydb_Scheme_V1.NewSchemeServiceClient(conn),
 		RefreshInterval: 10 * time.Second, SnapshotAfter: 20,
-		// A stalled Create can create the topic of a queue that has been deleted. A queue that then adopts that topic
-		// cannot tell it from another application's, and would keep it by default.
-		DropExistingTopics: true,
-		Journals: fakeJournals{remove: func(ctx context.Context, q catalog.Queue) error {
-			return ydb.DropTopic(ctx, Ydb_Topic_V1.NewTopicServiceClient(conn), stateOf(q), "")
-		}},
+		Journals: fakeJournals{
+			create: func(_ context.Context, q catalog.Queue) error {
+				g.creating.Store(q.Topic, q.Incarnation)
+				return nil
+			},
+			remove: func(ctx context.Context, q catalog.Queue) error {
+				return ydb.DropTopic(ctx, Ydb_Topic_V1.NewTopicServiceClient(conn), stateOf(q), "")
+			},
+		},
 	})
 	if err != nil {
 		g.w.t.Fatal(err)
@@ -180,7 +194,7 @@ func (h *heldUp) Invoke(ctx context.Context, method string, args, reply any, opt
 	if err := h.wait(ctx, "request"); err != nil {
 		return err
 	}
-	err := h.cc.Invoke(inDatabase(ctx), method, args, reply, opts...)
+	err := h.g.observe(args, func() error { return h.cc.Invoke(inDatabase(ctx), method, args, reply, opts...) })
 	held := h.wait(ctx, "response")
 	if err == nil {
 		err = held
@@ -213,6 +227,11 @@ func (w *simulation) run() {
 		clients.Go(func() { w.misdescribe("/local/" + name) })
 		clients.Go(func() { w.misreport("/local/" + name) })
 	}
+	for _, name := range []string{"x", "y", "shared/z"} {
+		clients.Go(func() { (&simContest{w: w, name: name, topic: "/local/" + name}).run() })
+	}
+	clients.Go(func() { w.misdescribe("/local/x") })
+	clients.Go(func() { w.misreport("/local/x") })
 	for w.calm() {
 		testcheck.Sleep(time.Duration(w.roll(20000)) * time.Millisecond)
 		g := w.any()
@@ -337,10 +356,24 @@ func (c *simClient) run() {
 			testcheck.Sleep(time.Duration(c.w.roll(4000)) * time.Millisecond)
 		}
 		c.check(q)
+		c.w.deleted.Store(q.Incarnation, true)
 		c.delete(q)
 		c.deleted = append(c.deleted, q)
+		if !q.OnOwnTopic() {
+			c.dropLateTopic(q)
+		}
 	}
 	c.pending.Wait()
+}
+
+// dropLateTopic drops the topic that the deleted queue q has kept. A stalled gateway can create the topic of a queue
+// that has been deleted, and the next queue cannot tell that topic from another application's.
+func (c *simClient) dropLateTopic(q catalog.Queue) {
+	if _, late := c.w.late.Load(q.TopicCreated); !late {
+		c.w.t.Errorf("%s %x takes its own topic for another application's", q.Name, q.Incarnation)
+	}
+	c.pending.Wait()
+	c.w.drop(q.Topic)
 }
 
 // create returns the queue as soon as any gateway has it. The Create call may still be in flight.

@@ -132,17 +132,23 @@ func (s *splitThresholds) lower(ctx context.Context, report heldBack) error {
 
 // managesThreshold reports whether a gateway has created the topic t of q, and nobody else has changed how it splits.
 func managesThreshold(q *Queue, t *Ydb_Topic.DescribeTopicResult) bool {
-	auto := t.GetPartitioningSettings().GetAutoPartitioningSettings()
-	if !mayHaveCreatedTopic(q) || auto.GetStrategy() != Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP {
+	if !mayHaveCreatedTopic(q) || !hasOwnSplitting(t) {
 		return false
 	}
 
-	thresholds := auto.GetPartitionWriteSpeed()
+	thresholds := t.GetPartitioningSettings().GetAutoPartitioningSettings().GetPartitionWriteSpeed()
 	up := thresholds.GetUpUtilizationPercent()
 	down := thresholds.GetDownUtilizationPercent()
 	asCreated := up == upUtilization && down == downUtilization
 	asLowered := up < upUtilization && down == loweredDownUtilization(up)
-	return (asCreated || asLowered) && thresholds.GetStabilizationWindow().AsDuration() == stabilizationWindow
+	return asCreated || asLowered
+}
+
+// hasOwnSplitting reports whether t has the autopartitioning strategy and window that a gateway gives its topics.
+func hasOwnSplitting(t *Ydb_Topic.DescribeTopicResult) bool {
+	auto := t.GetPartitioningSettings().GetAutoPartitioningSettings()
+	scalesUp := auto.GetStrategy() == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP
+	return scalesUp && auto.GetPartitionWriteSpeed().GetStabilizationWindow().AsDuration() == stabilizationWindow
 }
 
 // loweredDownUtilization returns the down_utilization_percent that marks a split threshold as lowered by a gateway.

@@ -47,6 +47,7 @@ func (a *assembly) add(l logged) (snapshot *Record, rest []logged) {
 	whole.Deleting = append(whole.Deleting, r.Deleting...)
 	whole.Orphaned = append(whole.Orphaned, r.Orphaned...)
 	whole.Tasks = append(whole.Tasks, r.Tasks...)
+	whole.OwnTopics = append(whole.OwnTopics, r.OwnTopics...)
 	if whole.Part < r.Parts {
 		return nil, nil
 	}

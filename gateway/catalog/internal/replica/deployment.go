@@ -104,7 +104,7 @@ func (s *state) deploy(r *Record) (Outcome, []Change) {
 		return Outcome{Verdict: Applied}, nil
 	}
 	// Only the queue names change. Every queue keeps its topic, its consumer and the state of its messages.
-	renamed := Record{Deployment: r.Deployment, ARNSettings: s.arns, Protocol: s.level}
+	renamed := Record{Deployment: r.Deployment, ARNSettings: s.arns, Protocol: s.level, OwnTopics: s.storedOwnTopics()}
 	add := func(list *[]storedQueue, f Orphan) {
 		if name, ok := to.nameOf(&f.Queue); ok {
 			q := stored(f.Entry)

@@ -78,7 +78,7 @@ func (s *state) indexByTopic(name string) {
 	}
 
 	s.snsOn.add(e.Topic, name)
-	if e.IsSNSTopic() && !e.MayCreateOrDropTopic() {
+	if e.IsSNSTopic() && !e.MayCreateTopic() {
 		s.guests.add(e.Topic, name)
 	}
 }

@@ -160,6 +160,10 @@ func split(whole *Record, id string) []Record {
 		p := room(whole.Tasks[i].size())
 		p.Tasks = append(p.Tasks, whole.Tasks[i])
 	}
+	for _, own := range whole.OwnTopics {
+		p := room(storedOverhead + len(own.Path))
+		p.OwnTopics = append(p.OwnTopics, own)
+	}
 	for i := range parts {
 		parts[i].Part = i
 		parts[i].Parts = len(parts)

@@ -40,7 +40,7 @@ func (v *View) Restorable(name string, t *Ydb_Topic.DescribeTopicResult) (last O
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	for _, f := range v.state.orphaned {
-		matches := f.Name == name && f.TopicCreated == identity && f.Restore
+		matches := f.Name == name && f.TopicCreated == identity && f.Restore && f.Bound
 		if matches && (!ok || f.Since > last.Since) {
 			last, ok = f, true
 		}

@@ -32,7 +32,7 @@ func TestDeleteQueueDropsWhatTheConsoleSays(t *testing.T) {
 		{name: "named consumer on an existing topic", queue: "t@c", exists: true, want: onlyConsumer},
 		{name: "another consumer", queue: "t", exists: true, drop: true, consumers: []string{"app"}, want: onlyConsumer},
 		{name: "receive-only", queue: "t@c.fifo", exists: true, drop: true, want: onlyConsumer},
-		{name: "receive-only on its own topic", queue: "t@c.fifo", want: onlyConsumer},
+		{name: "receive-only on its own topic", queue: "t@c.fifo", want: wholeTopic},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			log := new(testcheck.Log)

@@ -6,57 +6,78 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/gateway/api"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
 
-func TestWarningOfATopicThatStaysWithoutAQueue(t *testing.T) {
+func TestOwnTopicGoesWithItsLastUser(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		name     string
-		queues   []string // in the order of creation and deletion
-		foreign  bool     // another application has created the topic
-		sns      bool     // an SNS topic uses it, and is deleted last
-		warnings int
+		name    string
+		queues  []string // in the order of creation and deletion
+		feeds   []string // the SNS topics that use the topic, and are deleted last
+		foreign bool     // another application has created the topic
 	}{
-		{name: "receive-only alone", queues: []string{"t@a.fifo"}, warnings: 1},
-		{name: "receive-only last", queues: []string{"t", "t@a.fifo"}, warnings: 1},
+		{name: "receive-only alone", queues: []string{"t@a.fifo"}},
+		{name: "receive-only last", queues: []string{"t", "t@a.fifo"}},
 		{name: "receive-only first", queues: []string{"t@a.fifo", "t"}},
-		{name: "SNS topic last", queues: []string{"t"}, sns: true, warnings: 1},
+		{name: "SNS topics last", queues: []string{"t"}, feeds: []string{"one", "two"}},
 		{name: "foreign topic", queues: []string{"t@a.fifo"}, foreign: true},
+		{name: "foreign topic with an SNS topic", queues: []string{"t"}, feeds: []string{"one"}, foreign: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			log := new(testcheck.Log)
-			teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
+			teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 				if c.foreign {
 					s.CreateYDBTopic("/local/t", 1)
 				}
-				for _, name := range c.queues {
-					attributes := object{}
-					if strings.HasSuffix(name, ".fifo") {
-						attributes["FifoQueue"] = "true"
+				for range 2 { // The second round finds what the first one has left.
+					for _, name := range c.queues {
+						attributes := object{}
+						if strings.HasSuffix(name, ".fifo") {
+							attributes["FifoQueue"] = "true"
+						}
+						s.CreateQueue(name, attributes)
 					}
-					s.CreateQueue(name, attributes)
-				}
-				if c.sns {
-					s.CreateSNSTopic("feed", teststack.Attributes{"YdbTopic": "t"})
-				}
+					for _, feed := range c.feeds {
+						s.CreateSNSTopic(feed, teststack.Attributes{"YdbTopic": "t"})
+					}
 
-				for _, name := range c.queues {
-					s.Call("DeleteQueue", object{"QueueUrl": name})
-				}
-				s.CallSNS("DeleteTopic", "TopicArn", teststack.TopicARNPrefix+"feed")
-				got := log.Lines("stays without a queue", "'ydb topic drop /local/t'")
-				if len(got) != c.warnings {
-					t.Errorf("the log has the warnings %q, want %d", got, c.warnings)
-				}
-				if stays := s.DescribeYDBTopic("/local/t") != nil; stays != (c.foreign || c.warnings > 0) {
-					t.Errorf("the topic stays: %v", stays)
+					for _, name := range c.queues {
+						s.Call("DeleteQueue", object{"QueueUrl": name})
+					}
+					for _, feed := range c.feeds {
+						s.CallSNS("Publish", "TopicArn", teststack.TopicARNPrefix+feed, "Message", "the topic still exists")
+						s.CallSNS("DeleteTopic", "TopicArn", teststack.TopicARNPrefix+feed)
+					}
+					if stays := s.DescribeYDBTopic("/local/t") != nil; stays != c.foreign {
+						t.Errorf("the topic stays: %v", stays)
+					}
 				}
 			})
 		})
 	}
+}
+
+func TestWarningOfATopicThatStaysWithoutAQueue(t *testing.T) {
+	t.Parallel()
+	log := new(testcheck.Log)
+	teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("t", nil)
+		s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/t", DropConsumers: []string{api.DefaultConsumer}})
+
+		s.Call("DeleteQueue", object{"QueueUrl": "t"})
+		if got := log.Lines("stays without a queue", "'ydb topic drop /local/t'"); len(got) != 1 {
+			t.Errorf("the log has the warnings %q, want 1", got)
+		}
+
+		s.CreateQueue("t", nil)
+		s.Call("DeleteQueue", object{"QueueUrl": "t"})
+		s.WantNoYDBTopic("/local/t")
+	})
 }
 
 func TestConcurrentDeletionsDropOnlyOurTopic(t *testing.T) {

@@ -1,0 +1,278 @@
+package catalog_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"sqsgate/gateway/catalog"
+	snsentry "sqsgate/internal/sns/entry"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/ydb"
+	"sqsgate/topicd"
+)
+
+func plainTopic(topic string, consumers ...string) *Ydb_Topic.CreateTopicRequest {
+	req := &Ydb_Topic.CreateTopicRequest{Path: topic}
+	for _, name := range consumers {
+		req.Consumers = append(req.Consumers, &Ydb_Topic.Consumer{Name: name})
+	}
+	return req
+}
+
+// lookalikeTopic has the autopartitioning settings of a gateway's topics.
+func lookalikeTopic(topic string, consumers ...string) *Ydb_Topic.CreateTopicRequest {
+	req := plainTopic(topic, consumers...)
+	req.PartitioningSettings = &Ydb_Topic.PartitioningSettings{
+		MinActivePartitions: 1, MaxActivePartitions: 10,
+		AutoPartitioningSettings: &Ydb_Topic.AutoPartitioningSettings{
+			Strategy: Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP,
+			PartitionWriteSpeed: &Ydb_Topic.AutoPartitioningWriteSpeedStrategy{
+				StabilizationWindow: durationpb.New(30 * time.Second), UpUtilizationPercent: 80, DownUtilizationPercent: 20,
+			},
+		},
+	}
+	return req
+}
+
+func (s *server) createAs(req *Ydb_Topic.CreateTopicRequest) {
+	s.t.Helper()
+	resp, err := s.topics.CreateTopic(s.ctx(), req)
+	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
+}
+
+func (s *server) addConsumer(topic, name string) {
+	s.t.Helper()
+	s.alter(&Ydb_Topic.AlterTopicRequest{Path: topic, AddConsumers: []*Ydb_Topic.Consumer{{Name: name}}})
+}
+
+// hide responds as YDB does to a user who has no permissions on the topic.
+func (s *server) hide(topic string) (undo func()) {
+	return s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		switch {
+		case p.Path != topic || p.Direction != topicd.FromClient:
+		case p.Method == "DescribeTopic":
+			return topicd.Fault{Status: Ydb.StatusIds_SCHEME_ERROR}
+		case p.Method == "CreateTopic":
+			return topicd.Fault{Status: Ydb.StatusIds_UNAUTHORIZED}
+		}
+		return topicd.Fault{}
+	})
+}
+
+// leaveClaim stops a gateway after it has recorded a queue whose topic seems to be missing.
+func (s *server) leaveClaim(name string) {
+	s.t.Helper()
+	ctx, cancel := context.WithCancel(s.ctx())
+	defer cancel()
+	c, stop := s.gateway(func(o *catalog.Options) {
+		o.Journals = fakeJournals{create: func(context.Context, catalog.Queue) error {
+			cancel()
+			return context.Canceled
+		}}
+	})
+	defer stop()
+
+	_, _, err := c.Create(ctx, catalog.CreateRequest{Name: name})
+	if q, _ := c.Cached(name); err == nil || !q.OnOwnTopic() {
+		s.t.Fatalf("Create returned %v, and left %+v", err, q)
+	}
+}
+
+// wantForeign creates and deletes a queue, and checks that it treats its topic as another application's.
+func (s *server) wantForeign(c *catalog.Catalog, name string) {
+	s.t.Helper()
+	q := s.createWith(c, name, nil)
+	s.deleteQueue(c, name)
+	if topic := s.describe(q.Topic); q.OnOwnTopic() || topic == nil {
+		s.t.Errorf("the queue had the salt %d, and has left the topic %v", q.IDSalt, topic)
+	}
+}
+
+func TestDeniedCreationClaimsNoTopic(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		s.createAs(lookalikeTopic("/local/q", consumer))
+		allow := s.hide("/local/q")
+		c, _ := s.gateway(withJournals)
+		if _, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "q"}); !ydb.Denied(err) || c.Has("q") {
+			t.Errorf("Create returned %v, and left the queues %v", err, names(c))
+		}
+
+		allow()
+		s.wantForeign(c, "q")
+	}, topicd.Profile251, topicd.ProfileMain)
+}
+
+func TestTopicThatAppearsDuringACreationIsForeign(t *testing.T) {
+	for name, req := range map[string]*Ydb_Topic.CreateTopicRequest{
+		"plain":             plainTopic("/local/q"),
+		"with the consumer": plainTopic("/local/q", consumer),
+		"with the settings": lookalikeTopic("/local/q"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			onProfiles(t, func(_ *testing.T, s *server) {
+				c, _ := s.gateway(withJournals)
+				s.beforeCreate("/local/q", func() topicd.Fault {
+					s.createAs(req)
+					return topicd.Fault{}
+				})
+				s.wantForeign(c, "q")
+			}, topicd.Profile251, topicd.ProfileMain)
+		})
+	}
+}
+
+func TestJoiningATopicThatAppearsDuringACreationIsChecked(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(withJournals)
+		s.beforeCreate("/local/q", func() topicd.Fault {
+			s.createTopic("/local/q")
+			return topicd.Fault{}
+		})
+
+		errJoins := errors.New("the client may not join a topic")
+		_, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "q", Check: func(joins bool) error {
+			if joins {
+				return errJoins
+			}
+			return nil
+		}})
+		if consumers := s.describe("/local/q").GetConsumers(); !errors.Is(err, errJoins) || len(consumers) > 0 {
+			t.Errorf("Create returned %v, and left the consumers %v", err, consumers)
+		}
+	})
+}
+
+func TestTopicThatIsOlderThanItsClaimIsForeign(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *server) {
+		s.createAs(lookalikeTopic("/local/q", consumer))
+		testcheck.Sleep(2 * time.Minute)
+		allow := s.hide("/local/q")
+		s.leaveClaim("q")
+		allow()
+
+		c, _ := s.gateway(withJournals)
+		if _, err := c.Get(s.ctx(), "q"); !errors.Is(err, catalog.ErrNotFound) {
+			t.Errorf("Get of the incomplete queue returned %v", err)
+		}
+		if ydb.ConsumerOf(s.describe("/local/q"), consumer) == nil {
+			t.Error("the rollback has removed the application's consumer or topic")
+		}
+		s.wantForeign(c, "q")
+	})
+}
+
+// A gateway of release 0.19 would give the claim's salt to every entry that is bound beside it.
+func TestWrongClaimIsWithdrawnBeforeAnotherEntryIsBound(t *testing.T) {
+	for name, a := range map[string]attributes{"q@joins": nil, "q@found": nil, snsentry.Topic("feed"): {"YdbTopic": "q"}} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, s *server) {
+				s.leaveClaim("q")
+				s.createTopic("/local/q", "found")
+
+				c, _ := s.gateway(withJournals)
+				if q := s.createWith(c, name, a); q.OnOwnTopic() || c.Has("q") || len(c.Orphans()) > 0 {
+					t.Errorf("the entry has the salt %d, beside the queues %v and the orphans %v", q.IDSalt, names(c), c.Orphans())
+				}
+			})
+		})
+	}
+}
+
+func TestResumedCreationOwnsItsTopic(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		s.leaveClaim("q")
+		s.leaveClaim("q@b")
+		s.createAs(lookalikeTopic("/local/q", consumer)) // The first gateway's request arrives.
+
+		c, _ := s.gateway(withJournals)
+		second := s.createWith(c, "q@b", nil)
+		first := s.createWith(c, "q", nil)
+		if !first.OnOwnTopic() || first.IDSalt != second.IDSalt {
+			t.Errorf("the salts are %d and %d", first.IDSalt, second.IDSalt)
+		}
+	}, topicd.Profile251, topicd.ProfileMain)
+}
+
+func TestQueueWhoseTopicIsDroppedBeforeItJoinsCreatesItsOwn(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		old := s.createWith(c, "q", nil)
+
+		dropped := false
+		q, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "q@b", Check: func(bool) error {
+			if !dropped {
+				dropped = true
+				s.deleteQueue(c, "q")
+			}
+			return nil
+		}})
+		if err != nil || !q.OnOwnTopic() || q.IDSalt == old.IDSalt {
+			t.Errorf("Create returned the salt %d and %v; the earlier topic had %d", q.IDSalt, err, old.IDSalt)
+		}
+	})
+}
+
+// outliveQueue creates and deletes the queue q, whose topic stays for another application's consumer. That consumer is
+// then removed.
+func (s *server) outliveQueue(c *catalog.Catalog) catalog.Queue {
+	s.t.Helper()
+	q := s.createWith(c, "dir/q", nil)
+	s.addConsumer(q.Topic, "app")
+	s.deleteQueue(c, q.Name)
+	s.alter(&Ydb_Topic.AlterTopicRequest{Path: q.Topic, DropConsumers: []string{"app"}})
+	return q
+}
+
+func TestOwnTopicStaysOwnWithoutAQueue(t *testing.T) {
+	for _, way := range []string{"created", "discovered"} {
+		t.Run(way, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, s *server) {
+				first, stop := s.gateway(func(o *catalog.Options) { o.SnapshotAfter = 1 })
+				old := s.outliveQueue(first)
+				for range 10 { // A snapshot replaces the queue's records.
+					s.createWith(first, "other", nil)
+					s.deleteQueue(first, "other")
+					testcheck.Sleep(time.Second)
+				}
+				stop()
+
+				c, _ := s.gateway(withJournals)
+				testcheck.Sleep(time.Minute)
+				if kept := c.OwnTopics(); len(kept) != 1 || len(kept["/local/dir"]) != 1 {
+					t.Errorf("after some scans, the gateway remembers %v", kept)
+				}
+				if way == "discovered" {
+					s.addConsumer(old.Topic, consumer)
+				}
+				q := s.createWith(c, old.Name, nil)
+				s.deleteQueue(c, q.Name)
+				if topic := s.describe(q.Topic); q.IDSalt != old.IDSalt || topic != nil {
+					t.Errorf("the salt is %d, want %d; the deletion has left %v", q.IDSalt, old.IDSalt, topic)
+				}
+
+				testcheck.Sleep(time.Minute)
+				if kept := c.OwnTopics(); len(kept) > 0 {
+					t.Errorf("the gateway still remembers %v", kept)
+				}
+			})
+		})
+	}
+}
+
+func TestTopicThatReplacesARememberedOneIsForeign(t *testing.T) {
+	for _, consumers := range [][]string{nil, {consumer}} {
+		inBubble(t, func(_ *testing.T, s *server) {
+			c, _ := s.gateway(nil)
+			old := s.outliveQueue(c)
+			s.dropTopic(old.Topic)
+			s.createAs(lookalikeTopic(old.Topic, consumers...))
+			s.wantForeign(c, old.Name)
+		})
+	}
+}
