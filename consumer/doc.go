@@ -194,7 +194,7 @@ package consumer
 //     journal order. Nothing takes effect after an append that failed, even if later ones were stored.
 //   - A moving message is written to its target, under the move's sequence number, after the move
 //     is durable in the journal. It leaves the queue after that write, and returns to the queue
-//     only if it is not in the target (move_absent.go).
+//     only if it is not in the target (move_absent.go). A stalled move can end without either (move_refused.go).
 //   - A parent reports only durable state about its groups to a child.
 //   - A message is dropped as a duplicate only if its partition or an ancestor has accepted the original.
 //   - A purge removes no message that was sent under the new purge generation.
