@@ -13,7 +13,7 @@ import (
 // cannot read the journal afterwards.
 //
 // Edit returns an *UnmovableError if the destination queue of a redrive rejects a message or does not exist.
-// It can also return ErrOverLimit, ErrQueueGone or ErrUnavailable.
+// It can also return ErrOverLimit, ErrQueueGone, ErrUnavailable, or the error of a full disk.
 func (q *Queue) Edit(ctx context.Context, kind lease.Kind, partition int64, picks []lease.Pick) (changed int, err error) {
 	c := newCall(lease.Input{Kind: kind, Picks: picks})
 	o, err := q.assignment.owner(ctx, partition)
@@ -28,7 +28,7 @@ func (q *Queue) Edit(ctx context.Context, kind lease.Kind, partition int64, pick
 	case err != nil:
 		return 0, err
 	case c.rejected > 0:
-		err = &UnmovableError{c.rejection}
+		err = moveError(c.rejection)
 	case c.outcomes[0] == lease.OverLimit:
 		err = ErrOverLimit
 	}

@@ -142,7 +142,7 @@ func (m *mover) run(ctx context.Context) {
 		m.post(movesFinished{sequence: last, rejected: rejected})
 		m.sink.ended(last, written)
 		for _, v := range rejected {
-			if !v.follows {
+			if !v.follows && !ydb.DiskFull(v.rejection) {
 				m.metrics.unmovable.Inc()
 				m.log.Warn("cannot move message; it stays in its queue", slog.Int64("offset", v.offset), slog.Any("error", v.rejection))
 			}

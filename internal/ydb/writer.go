@@ -8,6 +8,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/grpc/metadata"
 )
 
 // ErrNoInit means that the server's first response did not open the session.
@@ -87,4 +88,13 @@ func ReceiveWrite(stream Ydb_Topic_V1.TopicService_StreamWriteClient) (*Ydb_Topi
 		return nil, err
 	}
 	return msg, Check(msg.GetStatus(), msg.GetIssues())
+}
+
+const reserveHeader = "x-sqsgate-reserve"
+
+// WithReserve returns a context whose new write sessions may use a bounded part of the disk space that the embedded topic
+// server keeps free. Use it only after [DiskFull], and only for writes that let the server remove as much as they add.
+// Such a session must have one request in flight at a time, because a small request can succeed after a large one has failed.
+func WithReserve(ctx context.Context) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, reserveHeader, "1")
 }

@@ -149,7 +149,7 @@ func TestDeadLettersLeaveRoomForReceivesAndDeletes(t *testing.T) {
 // A move task frees no backlog, so it must not take the space of the dead letters.
 func TestMoveTaskLeavesTheReserveAlone(t *testing.T) {
 	t.Parallel()
-	teststack.RunWithTasks(t, smallStore(), new(testcheck.Log), func(_ *testing.T, s *teststack.Stack) {
+	teststack.RunWithTasks(t, smallStore(), new(testcheck.Log), func(t *testing.T, s *teststack.Stack) {
 		jobs, dead := s.CreateWithDeadLetters("", 1)
 		s.Send(dead, "letter")
 		s.CreateQueue("bulk", nil)
@@ -158,6 +158,9 @@ func TestMoveTaskLeavesTheReserveAlone(t *testing.T) {
 		s.StartMove(dead, jobs, 0)
 		testcheck.Elapse(time.Minute)
 		s.WantVisible(jobs, 0)
+		if task := s.Catalog.Tasks(dead)[0]; !task.Status.Active() || !strings.Contains(task.Reason, "disk is full") {
+			t.Errorf("the task is %s: %s", task.Status, task.Reason)
+		}
 
 		s.Call("PurgeQueue", object{"QueueUrl": "bulk"})
 		s.WantMove(dead, "COMPLETED 1/1", teststack.SleepSecond)

@@ -1,7 +1,9 @@
 package sqs_test
 
 import (
+	"fmt"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -28,15 +30,20 @@ func (d *tightDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{AvailBytes: 1 << 40}, nil
 }
 
+// onTightDisk returns the options of a stack, and its disk.
+func onTightDisk() (teststack.Options, *tightDisk) {
+	disk := &tightDisk{FS: vfs.NewMem()}
+	return teststack.Options{Log: new(testcheck.Log), Server: func(o *topicd.Options) {
+		o.FS = disk
+		o.State = teststack.StateRoot
+	}}, disk
+}
+
 // withRefusedDeadLetter runs a test in which the group of jobs.fifo waits for a dead letter that the disk has no room for.
 // The message "next" is a minute younger than that dead letter.
 func withRefusedDeadLetter(t *testing.T, test func(t *testing.T, s *teststack.Stack, disk *tightDisk)) {
 	t.Helper()
-	disk := &tightDisk{FS: vfs.NewMem()}
-	opts := teststack.Options{Log: new(testcheck.Log), Server: func(o *topicd.Options) {
-		o.FS = disk
-		o.State = teststack.StateRoot
-	}}
+	opts, disk := onTightDisk()
 	teststack.Run(t, opts, func(t *testing.T, s *teststack.Stack) {
 		jobs, _ := s.CreateWithDeadLetters(".fifo", 1)
 		trySend(s, jobs, "poison")
@@ -101,5 +108,46 @@ func TestRefusedDeadLetterCanBeRemoved(t *testing.T) {
 				s.WantDrained("dead.fifo")
 			})
 		})
+	}
+}
+
+// Workers must be able to drain the messages that an operator has failed to move.
+func TestRefusedRedriveReturnsItsMessages(t *testing.T) {
+	t.Parallel()
+	for _, suffix := range []string{"", ".fifo"} {
+		for _, stored := range []bool{false, true} {
+			t.Run(fmt.Sprintf("jobs%s, stored %t", suffix, stored), func(t *testing.T) {
+				opts, disk := onTightDisk()
+				teststack.Run(t, opts, func(t *testing.T, s *teststack.Stack) {
+					jobs, dead := s.CreateWithDeadLetters(suffix, 1)
+					all := []string{"1", "2", "3"}
+					for _, body := range all {
+						trySend(s, jobs, body)
+					}
+
+					// Either the disk is full at once, or it fills while the response to the write is lost.
+					left, moved := all, []string(nil)
+					release := func() {}
+					if stored {
+						left, moved = nil, all
+						release = s.Control.HoldAcks("/local/" + dead)
+						time.AfterFunc(time.Second, func() { disk.tight.Store(true) })
+					} else {
+						disk.tight.Store(true)
+					}
+					response := s.AdminDo(admin.Options{}, http.MethodPost, jobs+"/messages/redrive?all=true&to="+dead)
+					if !stored && !strings.Contains(response.Body.String(), "disk is full") {
+						t.Errorf("the redrive got status %d: %s", response.Code, response.Body)
+					}
+					testcheck.Elapse(15 * time.Second)
+					release()
+					s.WantDrained(jobs, left...)
+
+					disk.tight.Store(false)
+					testcheck.Elapse(time.Minute)
+					s.WantDrained(dead, moved...)
+				})
+			})
+		}
 	}
 }
