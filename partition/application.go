@@ -60,6 +60,17 @@ func (t *topic) noteStale() time.Duration {
 	return time.Since(*since)
 }
 
+// ApplicationRequestMessages is the most messages in a request of an application's pool. It exceeds maxRequestMessages
+// because such a call has only one request in flight, so a round trip would limit its rate.
+const ApplicationRequestMessages = 4000
+
+func (o *Options) requestMessages() int {
+	if o.Application {
+		return ApplicationRequestMessages
+	}
+	return maxRequestMessages
+}
+
 // continuesCall reports whether the next queued message must wait, because its call has a request in flight. The server
 // can reject that request and still store the next one. mu is held, and the queue is not empty.
 func (pr *producer) continuesCall() bool {

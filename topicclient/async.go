@@ -37,7 +37,7 @@ func (w *Writer) enqueue(ctx context.Context, m Message, done func(error), wait 
 		err = w.buffer.add(&records[0], done, w.layout.Load())
 	}
 	if err != nil {
-		return w.refuse(1, err)
+		return w.reject(1, err)
 	}
 	return nil
 }
@@ -72,11 +72,11 @@ func (w *Writer) reportAsync(entries []entry, outcomes []failure) {
 	}
 }
 
-// laneOf returns the ID of the lane for a message whose group has none.
-func laneOf(layout *partition.Map, group string) int64 {
+// backlogOf returns the ID of the backlog for a message whose group has none.
+func backlogOf(layout *partition.Map, group string) int64 {
 	if group == "" {
 		return -1
 	}
-	id, _ := layout.ForGroup(group) // Any lane is correct.
+	id, _ := layout.ForGroup(group) // Any backlog is correct.
 	return id
 }

@@ -12,8 +12,8 @@ import (
 	"sqsgate/partition"
 )
 
-// buffer holds the asynchronous messages that have not had their result. They wait in lanes, one for each partition, so
-// that a slow partition does not delay the others. A group stays in its lane while it has messages there, even after a
+// buffer holds the asynchronous messages that have not had their result. They wait in backlogs, one for each partition, so
+// that a slow partition does not delay the others. A group stays in its backlog while it has messages there, even after a
 // split. That keeps its order.
 type buffer struct {
 	limit int64
@@ -26,22 +26,22 @@ type buffer struct {
 
 	aborted context.Context // ends the calls of store
 	abort   context.CancelFunc
-	running sync.WaitGroup // a goroutine for each lane
+	running sync.WaitGroup // a goroutine for each backlog
 
-	mu      sync.Mutex
-	closed  atomic.Bool // set while mu is held
-	lanes   map[int64]*lane
-	groups  map[string]place // the last message of each group in the buffer
-	last    int64            // number of the last message
-	stopped stoppedGroups
+	mu       sync.Mutex
+	closed   atomic.Bool // set while mu is held
+	backlogs map[int64]*backlog
+	groups   map[string]place // the last message of each group in the buffer
+	last     int64            // number of the last message
+	stopped  stoppedGroups
 	// shrunk is closed when messages have left the buffer. It is nil if nobody waits for that.
 	shrunk chan struct{}
 }
 
 // place identifies a message in the buffer.
 type place struct {
-	lane   *lane
-	number int64
+	backlog *backlog
+	number  int64
 }
 
 func newBuffer(limit int64, store func(context.Context, []partition.Message) []failure, report func([]entry, []failure)) *buffer {
@@ -51,7 +51,7 @@ func newBuffer(limit int64, store func(context.Context, []partition.Message) []f
 		store:     store,
 		report:    report,
 		reporting: make(chan struct{}, 1),
-		lanes:     map[int64]*lane{},
+		backlogs:  map[int64]*backlog{},
 		groups:    map[string]place{},
 	}
 	b.aborted, b.abort = context.WithCancel(context.Background())
@@ -79,18 +79,18 @@ func (b *buffer) free(weight int64) {
 	b.room.Release(weight)
 }
 
-// add appends a record to the lane of its group. After an error, it frees the record's room.
+// add appends a record to the backlog of its group. After an error, it frees the record's room.
 func (b *buffer) add(record *partition.Message, done func(error), layout *partition.Map) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if err := b.refusal(record.Group); err != nil {
+	if err := b.rejection(record.Group); err != nil {
 		b.free(b.weight(record))
 		return err
 	}
 
-	l := b.groups[record.Group].lane
+	l := b.groups[record.Group].backlog
 	if l == nil {
-		l = b.lane(laneOf(layout, record.Group))
+		l = b.backlog(backlogOf(layout, record.Group))
 	}
 	b.last++
 	l.records = append(l.records, *record)
@@ -101,8 +101,8 @@ func (b *buffer) add(record *partition.Message, done func(error), layout *partit
 	return nil
 }
 
-// refusal returns why no message of a group is accepted, or nil. mu is held.
-func (b *buffer) refusal(group string) error {
+// rejection returns why no message of a group is accepted, or nil. mu is held.
+func (b *buffer) rejection(group string) error {
 	switch {
 	case b.closed.Load():
 		return ErrClosed
@@ -133,7 +133,7 @@ func (b *buffer) awaitAll(ctx context.Context) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	last := b.last
-	for _, l := range slices.Collect(maps.Values(b.lanes)) {
+	for _, l := range slices.Collect(maps.Values(b.backlogs)) {
 		if err := b.await(ctx, place{l, last}); err != nil {
 			return err
 		}
@@ -141,9 +141,9 @@ func (b *buffer) awaitAll(ctx context.Context) error {
 	return nil
 }
 
-// await waits until a lane has no message up to the given one. It unlocks mu meanwhile.
+// await waits until a backlog has no message up to the given one. It unlocks mu meanwhile.
 func (b *buffer) await(ctx context.Context, p place) error {
-	for p.lane != nil && len(p.lane.entries) > 0 && p.lane.entries[0].number <= p.number {
+	for p.backlog != nil && len(p.backlog.entries) > 0 && p.backlog.entries[0].number <= p.number {
 		if err := ctx.Err(); err != nil {
 			return err
 		}

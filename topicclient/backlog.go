@@ -6,15 +6,15 @@ import (
 	"sqsgate/partition"
 )
 
-// maxPortion bounds the messages that a lane examines for one write.
-const maxPortion = 4000
+// maxPortion bounds the messages that a backlog examines for one write.
+const maxPortion = partition.ApplicationRequestMessages
 
-// lane is a queue of asynchronous messages. It writes one portion at a time, because YDB can reject a request and store
-// the next one. The messages that arrive meanwhile form the next portion. A lane exists only while it has messages.
+// backlog is a queue of asynchronous messages. It writes one portion at a time, because YDB can reject a request and store
+// the next one. The messages that arrive meanwhile form the next portion. A backlog exists only while it has messages.
 //
-// The slices are guarded by buffer.mu. Other goroutines only append to them, so the lane's goroutine may use their
+// The slices are guarded by buffer.mu. Other goroutines only append to them, so the backlog's goroutine may use their
 // earlier elements without the lock.
-type lane struct {
+type backlog struct {
 	id      int64
 	records []partition.Message
 	entries []entry // one for each record
@@ -28,17 +28,17 @@ type entry struct {
 	doomed bool
 }
 
-// lane returns the lane with an ID, and starts it if necessary. The caller holds mu, and adds a message.
-func (b *buffer) lane(id int64) *lane {
-	if b.lanes[id] == nil {
-		l := &lane{id: id}
-		b.lanes[id] = l
+// backlog returns the backlog with an ID, and starts it if necessary. The caller holds mu, and adds a message.
+func (b *buffer) backlog(id int64) *backlog {
+	if b.backlogs[id] == nil {
+		l := &backlog{id: id}
+		b.backlogs[id] = l
 		b.running.Go(func() { b.run(l) })
 	}
-	return b.lanes[id]
+	return b.backlogs[id]
 }
 
-func (b *buffer) run(l *lane) {
+func (b *buffer) run(l *backlog) {
 	for more := true; more; {
 		records, entries := b.next(l)
 		var outcomes []failure
@@ -56,8 +56,8 @@ func (b *buffer) run(l *lane) {
 	}
 }
 
-// next returns the first messages of a lane. Either all of them are doomed, or none is.
-func (b *buffer) next(l *lane) ([]partition.Message, []entry) {
+// next returns the first messages of a backlog. Either all of them are doomed, or none is.
+func (b *buffer) next(l *backlog) ([]partition.Message, []entry) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	n := 1
@@ -67,8 +67,8 @@ func (b *buffer) next(l *lane) ([]partition.Message, []entry) {
 	return l.records[:n:n], l.entries[:n:n]
 }
 
-// noteFailures stops the groups of the lane's first messages that have failed, and dooms their later messages.
-func (b *buffer) noteFailures(l *lane, outcomes []failure) {
+// noteFailures stops the groups of the backlog's first messages that have failed, and dooms their later messages.
+func (b *buffer) noteFailures(l *backlog, outcomes []failure) {
 	if !slices.ContainsFunc(outcomes, func(f failure) bool { return f.cause != nil }) {
 		return
 	}
@@ -90,8 +90,8 @@ func (b *buffer) noteFailures(l *lane, outcomes []failure) {
 	}
 }
 
-// remove drops the first messages of a lane, which have had their results. It reports whether the lane has more.
-func (b *buffer) remove(l *lane, count int) (more bool) {
+// remove drops the first messages of a backlog, which have had their results. It reports whether the backlog has more.
+func (b *buffer) remove(l *backlog, count int) (more bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	weight := int64(0)
@@ -113,7 +113,7 @@ func (b *buffer) remove(l *lane, count int) (more bool) {
 		b.shrunk = nil
 	}
 	if len(l.entries) == 0 {
-		delete(b.lanes, l.id)
+		delete(b.backlogs, l.id)
 	}
 	return len(l.entries) > 0
 }
