@@ -12,6 +12,7 @@ func TestKeysDoNotChange(t *testing.T) {
 		"3a850e060a0be8ba6191a9cd7ebbb569": SendKey(0, "id", "group"),
 		"aa0beff277395a9679679323c622ea20": SendKey(300, "id", "group"),
 		"efe0aad04883d25b6c738f39cbc6ef79": OtherKey(3, "id", "group"),
+		"475201a2a837e5c67715165bfa5a54e4": LibraryKey(7, "id", "group"),
 	} {
 		if got := hex.EncodeToString(key[:]); got != want {
 			t.Errorf("got the key %s, want %s", got, want)
@@ -29,6 +30,8 @@ func TestKeysDiffer(t *testing.T) {
 		"another message":           OtherKey(0, "ab", ""),
 		"one in partition 1":        OtherKey(1, "ab", ""),
 		"one in a group":            OtherKey(1, "ab", "g"),
+		"one of the library":        LibraryKey(1, "ab", ""),
+		"one after a purge":         LibraryKey(2, "ab", ""),
 		"an ID that imitates a tag": SendKey(0, "\x01\x01\x02ab", ""),
 		"the absence of an ID":      {},
 	} {
