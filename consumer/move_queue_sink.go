@@ -34,8 +34,8 @@ func (m *queueSink) suspend() { m.writers.suspend() }
 
 func (m *queueSink) close() { m.writers.close() }
 
-// write writes a batch of messages to their target queues. It stops early if a target rejects a message, or at sequence
-// number firstLaneMove, where the producer IDs change.
+// write writes a batch of messages to their target queues. It stops early if a target rejects a message, if the copies
+// take too much memory, or at sequence number firstLaneMove, where the producer IDs change.
 func (m *queueSink) write(ctx context.Context, batch []move, records map[int64]ydb.Message, size int64) (done int, rejected []move, err error) {
 	if first := slices.IndexFunc(batch, func(v move) bool { return v.sequence >= firstLaneMove }); first > 0 {
 		batch = batch[:first]
@@ -44,6 +44,9 @@ func (m *queueSink) write(ctx context.Context, batch []move, records map[int64]y
 	if err != nil {
 		return 0, nil, err
 	}
+	batch = batch[:plan.count]
+	size += plan.growth
+
 	lost, err := m.absent(ctx, plan.lost, records)
 	if err != nil {
 		return 0, nil, err
@@ -86,6 +89,8 @@ func (m *queueSink) write(ctx context.Context, batch []move, records map[int64]y
 
 // movePlan is where the messages of a batch go.
 type movePlan struct {
+	count    int   // how many leading moves of the batch it covers
+	growth   int64 // how many bytes the copies have gained, above all by decompression for an envelope
 	topics   []string
 	messages map[string][]partition.Numbered // by topic
 	lost     map[string][]move               // by topic: moves whose target queue does not exist, or would reject them
@@ -106,6 +111,11 @@ func (m *queueSink) plan(ctx context.Context, batch []move, records map[int64]yd
 	}
 	checked := make(map[Destination]result)
 	for _, v := range batch {
+		if p.growth > moveBatchBytes {
+			break
+		}
+		p.count++
+
 		stored, ok := records[v.offset]
 		if !ok || v.abandoned {
 			continue // Retention has removed the message, or the message stays in its source queue.
@@ -113,6 +123,7 @@ func (m *queueSink) plan(ctx context.Context, batch []move, records map[int64]yd
 
 		original := m.rules.record(&stored)
 		to, record, err := m.rules.destination(m.partition, v, &stored, original, settings)
+		p.growth += int64(max(len(record.Data)-len(original.Data), 0))
 		if m.spec.FIFO {
 			p.ordered[v.sequence] = route{group: m.groupOf(&stored), topic: to.Topic}
 		}
