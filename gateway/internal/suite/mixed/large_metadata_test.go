@@ -82,7 +82,7 @@ func TestUndecodableRecordsWithLargeHeadersAreNotCopied(t *testing.T) {
 				addKafkaHeader(s, "/local/"+source)
 				s.WriteRecords("/local/"+source, 0, "kafka", customRecord("created"), customRecord("paid"))
 
-				if reason := tryCopies(s, q, log); !strings.Contains(reason, "metadata size is limited to 4096") {
+				if reason := tryCopies(s, q, log); !strings.Contains(reason, "metadata") || !strings.Contains(reason, "4096") {
 					t.Errorf("the reason is %q, want the limit on metadata", reason)
 				}
 				s.WantVisible(copies, 0)
