@@ -57,7 +57,7 @@ func (s *Server) brokerOptions() broker.Options {
 	o := &s.opts
 	return broker.Options{
 		Conn: o.Conn, Join: o.Join, Catalog: o.Catalog, Pool: o.Pool, Consumer: o.Consumer,
-		Region: o.Region, Account: o.Account, PublicURL: o.PublicURL, Encodings: o.Encodings,
+		Region: o.Region, Account: o.Account, PublicURL: o.PublicURL, Encodings: o.Encodings, DecodeBodies: o.DecodeBodies,
 		RequestTimeout: o.RequestTimeout, PurgeCooldown: o.PurgeCooldown, DeleteCooldown: o.DeleteCooldown,
 		DeliveryBytes: o.DeliveryBytes, NoDeliveries: o.NoDeliveries,
 		Tracer: o.Tracer, Logger: o.Logger, Registerer: o.Registerer, Now: o.Now,

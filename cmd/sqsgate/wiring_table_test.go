@@ -174,6 +174,7 @@ func queueWirings() []wiring {
 			"consumer.opts.CopiesToAllQueues": true,
 			"server.broker.CopiesToAllQueues": true,
 		}},
+		{flags: "--receive-decode-bodies", want: fields{"server.opts.DecodeBodies": true}},
 		{flags: "--receive-metadata-attributes=false", want: fields{"server.opts.Encodings.OmitHeaders": true}},
 		{flags: "--receive-oversize=skip", want: fields{"consumer.opts.SkipOversized": true}},
 		{flags: "--codecs=10010=brotli", want: fields{

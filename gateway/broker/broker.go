@@ -36,6 +36,7 @@ type Options struct {
 	Region, Account string
 	PublicURL       string
 	Encodings       codec.Encodings
+	DecodeBodies    bool
 	DeliveryBytes   int64
 	NoDeliveries    bool
 	// DeliveryAccess applies queue policies to SNS deliveries.

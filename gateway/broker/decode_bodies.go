@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"runtime"
 	"slices"
 
@@ -43,6 +44,19 @@ func newBodyDecoder(encodings codec.Encodings, r prometheus.Registerer) *bodyDec
 			Help: "Messages that were delivered as stored although their queue has YdbDecodeBodies, by reason: corrupt, too_large, unknown_codec. See docs/topic-api.md#bodies.",
 		}, []string{"reason"}),
 	}
+}
+
+// WithDefaults returns a queue's stored attributes with this gateway's default of YdbDecodeBodies, which package api does
+// not know. The caller must not modify the result.
+func (b *Broker) WithDefaults(stored map[string]string) map[string]string {
+	if !b.opts.DecodeBodies || stored[api.AttrDecodeBodies] != "" {
+		return stored
+	}
+
+	attributes := make(map[string]string, len(stored)+1)
+	maps.Copy(attributes, stored)
+	attributes[api.AttrDecodeBodies] = "true"
+	return attributes
 }
 
 // DecodeBodies decompresses the records of a receive in place, if the queue has YdbDecodeBodies. It runs on the client's

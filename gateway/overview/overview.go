@@ -115,7 +115,7 @@ func (o *Overview) describe(ctx context.Context, name string, withConsumers bool
 		Created: q.Created, Modified: max(q.Created, q.Modified),
 		Home: o.broker.Owner(&q), ShardOwners: o.broker.ShardOwners(&q),
 		State: state(&seen), Errors: []string{}, Warnings: append([]string{}, o.opts.Warnings(&q)...),
-		Attributes: shownAttributes(&q), Tags: map[string]string{},
+		Attributes: o.shownAttributes(&q), Tags: map[string]string{},
 		Counts: admin.QueueCounts{
 			Waiting: seen.Counts.Visible, InFlight: seen.Counts.InFlight, Delayed: seen.Counts.Delayed, Complete: seen.Complete,
 		},
@@ -235,13 +235,13 @@ func minimumWarning(settings map[string]string, partitions []consumer.PartitionO
 }
 
 // shownAttributes returns the attributes that have a stored value or a default.
-func shownAttributes(q *catalog.Queue) map[string]string {
+func (o *Overview) shownAttributes(q *catalog.Queue) map[string]string {
 	selection, err := api.SelectQueueAttributes(api.QueueAttributeNames())
 	if err != nil {
 		panic("gateway: an attribute of the list is unknown: " + err.Error())
 	}
 	out := make(map[string]string)
-	for _, pair := range selection.Stored(q.Attributes, q.FIFO) {
+	for _, pair := range selection.Stored(o.broker.WithDefaults(q.Attributes), q.FIFO) {
 		out[pair.Name] = pair.Value
 	}
 	return out
