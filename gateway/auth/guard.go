@@ -100,11 +100,11 @@ func (g *Guard) evaluatesAllows(c *Request) bool {
 
 // MayDenySends reports whether an enforced policy may keep the caller from sending to some queue.
 func (g *Guard) MayDenySends(c *Request) bool {
-	if c.isFromNobody() {
+	switch {
+	case c.isFromNobody(), g.appliesAllows(c):
 		return true
-	}
-	if !g.applies(c) || g.opts.Policies != ModeDeny {
-		return g.applies(c)
+	case !g.applies(c):
+		return false
 	}
 
 	queues := g.opts.Catalog.Entries("", "", math.MaxInt)
