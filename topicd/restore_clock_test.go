@@ -1,6 +1,9 @@
 package topicd
 
 import (
+	"bytes"
+	"errors"
+	"io"
 	"runtime"
 	"strings"
 	"testing"
@@ -11,6 +14,7 @@ import (
 
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testfault"
+	"sqsgate/topicd/store"
 )
 
 func startWithClock(t *testing.T, disk vfs.FS, offset time.Duration) (*testServer, *testfault.Clock) {
@@ -63,6 +67,28 @@ func TestClockBehindTheBackupDoesNotUseUpTheRestore(t *testing.T) {
 		ts, _ := startWithClock(t, disk, 0)
 		testcheck.Sleep(59 * time.Minute)
 		ts.wantStart(t, "just before the period ends", 0)
+	})
+}
+
+func TestClockIsComparedWithTheTimeOfTheBackupIfThatIsKnown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source := startOnDisk(t, vfs.NewMem())
+		checkpoint, err := source.Checkpoint(t.Context())
+		testcheck.Must(t, err)
+		var archive bytes.Buffer
+		testcheck.Must(t, errors.Join(checkpoint.Archive(&archive), checkpoint.Close()))
+
+		disk := vfs.NewMem()
+		open := func() (io.Reader, error) { return bytes.NewReader(archive.Bytes()), nil }
+		_, err = store.ReceiveBackup(t.Context(), store.Options{FS: disk, Dir: "data"}, open)
+		testcheck.Must(t, err)
+
+		slow := new(testfault.Clock)
+		slow.Set(-time.Hour)
+		_, err = New(Options{FS: disk, DataDir: "data", Clock: slow})
+		if err == nil || !strings.Contains(err.Error(), "the clock is 1h0m0s behind the backup") {
+			t.Errorf("starting with a slow clock: %v", err)
+		}
 	})
 }
 

@@ -93,25 +93,6 @@ func TestFirstReceiveCountsFromTheRestore(t *testing.T) {
 	})
 }
 
-func TestClockBehindABackupStopsTheFirstStart(t *testing.T) {
-	runRestorableWithClock(t, func(t *testing.T, r *restorable, _ *testfault.Clock) {
-		r.createShortLived("q")
-		testcheck.Sleep(time.Hour)
-		r.send("q", "a")
-		disk := r.unpack(r.backUp())
-
-		slow := new(testfault.Clock)
-		slow.Set(-30 * time.Minute)
-		_, err := topicd.New(topicd.Options{FS: disk, DataDir: "data", Clock: slow})
-		if err == nil || !strings.Contains(err.Error(), "behind the backup") {
-			t.Fatalf("starting with a slow clock: %v", err)
-		}
-
-		r.restartOn(disk, time.Hour)
-		r.WantDrained("q", "a")
-	})
-}
-
 func TestMetricsCountFromTheRestore(t *testing.T) {
 	runRestorable(t, func(t *testing.T, r *restorable) {
 		r.createShortLived("saved")

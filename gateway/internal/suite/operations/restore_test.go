@@ -56,16 +56,11 @@ func (r *restorable) backUp() []byte {
 
 // restore stops everything for the given time, and then starts it on a backup.
 func (r *restorable) restore(backup []byte, after time.Duration) {
-	r.restartOn(r.unpack(backup), after)
-}
-
-// unpack returns a disk with the backup in the directory data.
-func (r *restorable) unpack(backup []byte) vfs.FS {
 	disk := vfs.NewMem()
 	open := func() (io.Reader, error) { return bytes.NewReader(backup), nil }
 	_, err := store.ReceiveBackup(r.t.Context(), store.Options{FS: disk, Dir: "data"}, open)
 	testcheck.Must(r.t, err)
-	return disk
+	r.restartOn(disk, after)
 }
 
 // restartOn is like restore for a disk. If that is nil, the server keeps its disk.
