@@ -22,7 +22,7 @@ func removals() map[string]removal {
 			_, err := q.Edit(s.t.Context(), lease.Discard, 0, []lease.Pick{{Offset: 0}, {Offset: 1}})
 			testcheck.Must(s.t, err)
 		},
-		"expiry": func(s *stack, _ *consumer.Queue) { testcheck.Elapse(20 * time.Minute) },
+		"expiry": func(*stack, *consumer.Queue) { testcheck.Elapse(20 * time.Minute) },
 	}
 }
 
