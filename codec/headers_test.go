@@ -9,8 +9,15 @@ import (
 
 func TestMergeHeaders(t *testing.T) {
 	headers := headersOf([]Item{
-		{"type", []byte("order")}, {"app:tenant", []byte("acme")}, {keyPartition, []byte("1")}, {"count", []byte("hidden")},
-		{"gone", []byte("1")}, {"__TypeId__", []byte{0}}, {"type", []byte("invoice")}, {"gone", nil}, {keyStamp, []byte("1:1")},
+		{"type", []byte("order")},
+		{"app:tenant", []byte("acme")},
+		{keyPartition, []byte("1")},
+		{"count", []byte("hidden")},
+		{"gone", []byte("1")},
+		{"__TypeId__", []byte{0}},
+		{"type", []byte("invoice")},
+		{"gone", nil},
+		{keyStamp, []byte("1:1")},
 	})
 	stored := slices.Clone(headers)
 	received, searched := headers.Merge([]Attribute{{"count", "Number", []byte("7")}})
