@@ -97,12 +97,12 @@ func (w *simulation) checkCopies(t *simTopic, s *audited, copies map[*publicatio
 		switch {
 		case len(list) > 1:
 			wrong(p, "it has %d copies: %v", len(list), list)
-		case len(list) == 1 && !mayHave:
+		case len(list) == 1 && !mayHave && !staleSettings.covers(!w.graceful && s.onceWanted(p)):
 			wrong(p, "it was delivered, although it matches no filter or precedes the subscription")
 		case len(list) == 1:
 			w.checkCopy(t, s, p, list[0], mustHave, wrong)
 		case !mustHave:
-		case p.crowded && s.deadLetters == "" && s.uncopied != "dropped": // its queue has rejected it
+		case s.mayReject(p) && s.deadLetters == "" && s.uncopied != "dropped":
 		case s.uncopied == "dropped", s.uncopied == "expired" && mayExpire:
 			uncopied++
 		default:
@@ -125,12 +125,17 @@ func (w *simulation) checkCopies(t *simTopic, s *audited, copies map[*publicatio
 // checkCopy checks the only copy of a publication.
 func (w *simulation) checkCopy(t *simTopic, s *audited, p *publication, c simCopy, mustHave bool, wrong func(*publication, string, ...any)) {
 	age, dead := c.written.Sub(p.send.from.at)+time.Millisecond, c.queue == s.deadLetters
+	// Later settings may rescue a delivery that fails.
+	rightFormat := s.mayHaveFormat(p, c.raw) || s.mayReject(p)
+	formerFormat := slices.Contains(s.raw.until(&p.send), c.raw)
 	switch {
 	case !dead && p.crowded && c.raw:
 		wrong(p, "it was delivered with %d message attributes", simCrowd)
+	case !dead && !rightFormat && !staleSettings.covers(!w.graceful && formerFormat):
+		wrong(p, "it was delivered with RawMessageDelivery=%v, which did not hold when it was published", c.raw)
 	case dead && s == t.expiring && !p.crowded && age < simExpiry:
 		wrong(p, "it has expired after %v", age)
-	case dead && s == t.picky && !p.crowded:
+	case dead && s == t.picky && !s.mayReject(p):
 		wrong(p, "it is a dead letter, although the queue accepts it")
 	case mustHave && c.written.After(w.due(t, s, p)):
 		wrong(p, "it was delivered at %.3f, %v too late", c.written.Sub(w.h.began).Seconds(), c.written.Sub(w.due(t, s, p)))
@@ -159,14 +164,26 @@ func (s *audited) wants(p *publication) (mayHave, mustHave bool) {
 	if s.subscribe.at == "" || p.send.verdict == done && p.send.over(s.subscribe.from) {
 		return false, false
 	}
-	mayHave, mustHave = len(s.filters) == 0, p.send.verdict == done && s.subscribe.over(p.send.from)
-	for i, f := range s.filters {
-		matches := slices.Contains(f.kinds, p.kind)
-		// A request without a response may take effect at any time, so nothing replaces it for certain.
-		replaced := f.verdict == done && slices.ContainsFunc(s.filters[i+1:], func(next *simFilter) bool {
-			return next.verdict == done && next.over(p.send.from)
-		})
-		mayHave, mustHave = mayHave || matches, mustHave && (matches || replaced)
+
+	mayHave = len(s.filters) == 0
+	mustHave = p.send.verdict == done && s.subscribe.over(p.send.from)
+	for _, kinds := range s.filters.during(&p.send) {
+		matches := slices.Contains(kinds, p.kind)
+		mayHave = mayHave || matches
+		mustHave = mustHave && matches
 	}
 	return mayHave, mustHave
 }
+
+// onceWanted reports whether a publication matches a filter that was set before it.
+func (s *audited) onceWanted(p *publication) bool {
+	return slices.ContainsFunc(s.filters.until(&p.send), func(kinds []string) bool { return slices.Contains(kinds, p.kind) })
+}
+
+// mayHaveFormat reports whether RawMessageDelivery may have had a value when a publication was acknowledged.
+func (s *audited) mayHaveFormat(p *publication, raw bool) bool {
+	return slices.Contains(s.raw.during(&p.send), raw)
+}
+
+// mayReject reports whether the subscribed queue may have rejected a publication for its number of attributes.
+func (s *audited) mayReject(p *publication) bool { return p.crowded && s.mayHaveFormat(p, true) }

@@ -62,7 +62,8 @@ func (h *history) checkCounts(wrong func(*message, string, ...any)) {
 				minCount++
 			}
 		}
-		tooHigh := c.total() > maxCount && !estimatedCounts.covers(h.troubled(c.from.at, c.to.at))
+		onlyDelayed := c.visible == 0 && c.inFlight == 0
+		tooHigh := c.total() > maxCount && !pendingPublications.covers(onlyDelayed) && !estimatedCounts.covers(h.troubled(c.from.at, c.to.at))
 		if c.total() < minCount || tooHigh {
 			wrong(&message{queue: c.queue, body: "the count", send: c.ask}, "it is %d visible, %d not visible and %d delayed, but %d to %d messages were unfinished",
 				c.visible, c.inFlight, c.delayed, minCount, maxCount)

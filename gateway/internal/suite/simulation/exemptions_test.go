@@ -43,6 +43,10 @@ const (
 	forgottenIDs exemption = "D4a | An operator drops a journal. | The gateway forgets the deduplication IDs in that journal, so a retried send can be delivered again."
 	// A delete may be rejected if a journal was dropped during the request or just before it.
 	forgottenHandles exemption = "G3 | An operator drops a journal. | The receipt handles of the messages that the journal tracked become invalid."
+	// If nothing else is counted, the delayed count has no upper bound. It includes publications that will not be delivered.
+	pendingPublications exemption = "has pending messages for an empty queue, they count as delayed."
+	// On seeds with faults, a publication may be delivered by a filter or in a format that was replaced before it. None may be lost that way.
+	staleSettings exemption = "S12 | A gateway is not notified of a changed filter or `RawMessageDelivery`, because it is briefly unreachable. | Until it has read the change, it can deliver new messages by the old settings. It never filters one out by them."
 	// A lease may end early by as much as the gateways' times were apart.
 	clockBehind exemption = "G11 | A gateway's clock is behind the cluster's. | The gateway expires messages late by that much. A visibility timeout or a delay in that gateway's queues can end early by that much, once the clock is corrected or another gateway takes over. If that happens repeatedly during one visibility timeout, the errors add up."
 )
@@ -52,8 +56,8 @@ func (exemption) covers(condition bool) bool { return condition }
 
 func TestExemptionsAreDocumented(t *testing.T) {
 	for file, exemptions := range map[string][]exemption{
-		"docs/edge-cases.md": {lostForward, estimatedCounts, laggingCounts, recountedOutcomes, ownMessageID, stalledAcrossPurge, missedPurge, twoGroups, lateRetry, forgottenIDs, forgottenHandles, clockBehind},
-		"docs/guarantees.md": {mayTakeEffect, lostReceive},
+		"docs/edge-cases.md": {lostForward, estimatedCounts, laggingCounts, recountedOutcomes, staleSettings, ownMessageID, stalledAcrossPurge, missedPurge, twoGroups, lateRetry, forgottenIDs, forgottenHandles, clockBehind},
+		"docs/guarantees.md": {mayTakeEffect, lostReceive, pendingPublications},
 	} {
 		page, err := os.ReadFile("../../../../" + file)
 		testcheck.Must(t, err)

@@ -89,7 +89,7 @@ func TestSimulation(t *testing.T) {
 	}
 	if ran >= 2 {
 		hits.Require(t, "delay a call", "set "+attrPeriod+" under load", "set "+attrTopicRetention+" under load", "subscribe under load",
-			"change a filter under load", "write a duplicate through the Topic API", "ThrottleWrites StreamWrite", "LagWriters StreamWrite",
+			"change a filter under load", "change a format under load", "write a duplicate through the Topic API", "ThrottleWrites StreamWrite", "LagWriters StreamWrite",
 			"split a shard", "count under load", "purge a standard queue", "purge a FIFO queue",
 			"move the dead letters of a standard queue", "move the dead letters of a FIFO queue",
 			"operator: delete", "operator: redrive", "operator: release", "operator: replay",

@@ -31,17 +31,61 @@ type audited struct {
 	queue, deadLetters, arn string
 	// subscribe spans all attempts to subscribe.
 	subscribe ask
-	filters   []*simFilter // in the order of the requests; none means that everything matches
+	filters   simSetting[[]string] // the kinds that match; without any request, everything matches
+	raw       simSetting[bool]
 	// uncopied is the outcome that counts the matching publications without a copy; "" if there may be none.
 	uncopied string
 	// blockedUntil is when the queue of a subscription with a retention of simExpiry began to accept writes.
 	blockedUntil time.Time
 }
 
-// simFilter is a request that set a filter policy.
-type simFilter struct {
+// simSetting has the requests that set an attribute of a subscription, in order.
+type simSetting[T any] []*simValue[T]
+
+// simValue is one of those requests.
+type simValue[T any] struct {
 	ask
-	kinds []string
+	value T
+}
+
+// initially returns an attribute that has had a value since the history began.
+func initially[T any](value T) simSetting[T] {
+	return simSetting[T]{{ask{verdict: done, from: instant{n: 1}, to: instant{n: 1}}, value}}
+}
+
+// add appends a value, and returns the request that is about to set it.
+func (s *simSetting[T]) add(value T) *ask {
+	v := &simValue[T]{value: value}
+	*s = append(*s, v)
+	return &v.ask
+}
+
+// until returns the values that may have been set before a request took effect.
+func (s simSetting[T]) until(a *ask) (values []T) {
+	for _, v := range s {
+		if v.mayPrecede(a) {
+			values = append(values, v.value)
+		}
+	}
+	return values
+}
+
+func (v *simValue[T]) mayPrecede(a *ask) bool {
+	return v.verdict != rejected && (a.verdict != done || !a.over(v.from))
+}
+
+// during returns the values that may have held while a request took effect. A request without a response may take
+// effect at any time, so nothing follows or replaces it for certain.
+func (s simSetting[T]) during(a *ask) (values []T) {
+	for i, v := range s {
+		replaced := v.verdict == done && slices.ContainsFunc(s[i+1:], func(next *simValue[T]) bool {
+			return next.verdict == done && next.over(a.from)
+		})
+		if v.mayPrecede(a) && !replaced {
+			values = append(values, v.value)
+		}
+	}
+	return values
 }
 
 func policyOf(kinds []string) string {
@@ -51,7 +95,7 @@ func policyOf(kinds []string) string {
 
 // simAudits are the audited subscriptions of a topic.
 type simAudits struct {
-	filtered *audited // its filter changes at random
+	filtered *audited // its filter and its format change at random
 	rare     *audited // it matches only the publications of faults, which widen its filter
 	picky    *audited // it has a dead-letter queue for the publications that raw delivery rejects
 	blocked  *audited // its queue is blocked most of the time
@@ -83,8 +127,9 @@ func (w *simulation) subscribeAudited(t *simTopic) {
 		return t.nameFor(role)
 	}
 	subscribe := func(s *audited, kinds []string, attributes ...string) *audited {
+		s.raw = initially(true)
 		if kinds != nil {
-			s.filters = []*simFilter{{ask{verdict: done, from: instant{n: 1}, to: instant{n: 1}}, kinds}}
+			s.filters = initially(kinds)
 			attributes = append(attributes, "FilterPolicy", policyOf(kinds))
 		}
 		if s.deadLetters != "" {
@@ -115,6 +160,7 @@ func (w *simulation) subscribeAudited(t *simTopic) {
 // subscribeAt sends a Subscribe request, which may repeat an earlier one.
 func (w *simulation) subscribeAt(m *teststack.FleetMember, t *simTopic, s *audited) bool {
 	if s.subscribe.at == "" {
+		s.raw = initially(true)
 		w.h.begin(&s.subscribe, m.Name)
 	}
 	v, _ := w.snsAt(m, "Subscribe", teststack.AppendAttributes([]string{"TopicArn", teststack.TopicARNPrefix + t.Name, "Protocol", "sqs", "Endpoint", teststack.QueueARNPrefix + s.queue}, "RawMessageDelivery", "true")...)
@@ -125,16 +171,22 @@ func (w *simulation) subscribeAt(m *teststack.FleetMember, t *simTopic, s *audit
 }
 
 func (w *simulation) setFilter(m *teststack.FleetMember, s *audited, kinds []string) bool {
-	f := &simFilter{kinds: kinds}
-	s.filters = append(s.filters, f)
-	w.exchangeAt(context.Background(), m, &f.ask, "SetSubscriptionAttributes",
-		m.SNSRequest("SetSubscriptionAttributes", "SubscriptionArn", s.arn, "AttributeName", "FilterPolicy", "AttributeValue", policyOf(kinds)))
-	w.h.note("the filter of %s is set to %v at %s: %s", s.queue, kinds, m.Name, f.verdict)
-	return f.verdict == done
+	return w.setSubscription(m, s, s.filters.add(kinds), "FilterPolicy", policyOf(kinds)) == done
 }
 
-// changeSubscriptions subscribes one more queue, and changes a filter again and again. Every filter
-// matches the first kind, and none matches the last.
+func (w *simulation) setRaw(m *teststack.FleetMember, s *audited, raw bool) verdict {
+	return w.setSubscription(m, s, s.raw.add(raw), "RawMessageDelivery", fmt.Sprint(raw))
+}
+
+func (w *simulation) setSubscription(m *teststack.FleetMember, s *audited, a *ask, name, value string) verdict {
+	w.exchangeAt(context.Background(), m, a, "SetSubscriptionAttributes",
+		m.SNSRequest("SetSubscriptionAttributes", "SubscriptionArn", s.arn, "AttributeName", name, "AttributeValue", value))
+	w.h.note("%s of %s is set to %s at %s: %s", name, s.queue, value, m.Name, a.verdict)
+	return a.verdict
+}
+
+// changeSubscriptions subscribes one more queue, and changes the filter and the format of another again and again.
+// Every filter matches the first kind, and none matches the last.
 func (w *simulation) changeSubscriptions(ctx context.Context, rnd *rand.Rand, t *simTopic) {
 	for n := 0; teststack.Sleep(ctx, time.Duration(rnd.IntN(8000))*time.Millisecond); n++ {
 		m, over := w.pick(rnd)
@@ -143,6 +195,9 @@ func (w *simulation) changeSubscriptions(ctx context.Context, rnd *rand.Rand, t 
 		}
 		if w.setFilter(m, t.filtered, simKinds[:2-n%2]) {
 			w.hit("change a filter under load", 1)
+		}
+		if n%3 == 0 && w.setRaw(m, t.filtered, n%2 == 1) == done {
+			w.hit("change a format under load", 1)
 		}
 		over()
 	}
@@ -203,7 +258,7 @@ func (w *simulation) behindOwner(hit func(int), change func(m *teststack.FleetMe
 
 // widen adds a kind to the filter of the topic's rare subscription.
 func (w *simulation) widen(m *teststack.FleetMember, t *simTopic, kind string) bool {
-	return w.setFilter(m, t.rare, append(slices.Clone(t.rare.filters[len(t.rare.filters)-1].kinds), kind))
+	return w.setFilter(m, t.rare, append(slices.Clone(t.rare.filters[len(t.rare.filters)-1].value), kind))
 }
 
 // subscribeNew subscribes a new queue.
@@ -231,7 +286,7 @@ func (w *simulation) interruptDelivery() {
 	}
 	defer func() {
 		teststack.Sleep(context.Background(), 3*time.Second) // for the retry
-		w.setRaw(m, t.picky, true)
+		w.mustDo(w.setRaw(m, t.picky, true), nil)
 	}()
 	var held atomic.Int64
 	w.control.OnHit(func(h topicd.Hit) {
@@ -247,13 +302,9 @@ func (w *simulation) interruptDelivery() {
 	w.publishOnce(m, t, w.fresh("interrupted"), shape{kind: simKinds[0], padding: 2 << 10})
 	teststack.Sleep(context.Background(), 2*time.Second)
 	w.splitTopic("/local/" + t.filtered.queue)
-	w.setRaw(m, t.picky, false)
+	w.mustDo(w.setRaw(m, t.picky, false), nil)
 	w.kill(owner)
 	w.hit("interrupt a delivery", int(held.Load()))
-}
-
-func (w *simulation) setRaw(m *teststack.FleetMember, s *audited, raw bool) {
-	w.mustDo(w.snsAt(m, "SetSubscriptionAttributes", "SubscriptionArn", s.arn, "AttributeName", "RawMessageDelivery", "AttributeValue", fmt.Sprint(raw)))
 }
 
 // counted returns how often all gateways together, dead ones included, have counted an outcome.
