@@ -1,4 +1,6 @@
-// Package simulation runs several gateways under seeded random faults, and checks the history of their clients
-// against the guarantees. New kinds of fault and new invariants belong here, but the scripted test of a bug belongs
-// with its feature.
+// Package simulation checks the history of seeded clients against the guarantees. TestSimulation runs several gateways
+// under random faults. TestRounds makes every call in every state of a message, without faults, and checks that none
+// loses, repeats or reorders an acknowledged message.
+//
+// New kinds of fault and new invariants belong here, but the scripted test of a bug belongs with its feature.
 package simulation

@@ -47,6 +47,8 @@ const (
 	pendingPublications exemption = "has pending messages for an empty queue, they count as delayed."
 	// On seeds with faults, a publication may be delivered by a filter or in a format that was replaced before it. None may be lost that way.
 	staleSettings exemption = "S12 | A gateway is not notified of a changed filter or `RawMessageDelivery`, because it is briefly unreachable. | Until it has read the change, it can deliver new messages by the old settings. It never filters one out by them."
+	// In a round, Unsubscribe and DeleteTopic may discard the publications that a queue's policy denies.
+	removedWhileDenied exemption = "Its deliveries fail until an operator acts, as when a YDB permission is missing or a policy [denies](#allow-the-delivery) them."
 	// A lease may end early by as much as the gateways' times were apart.
 	clockBehind exemption = "G11 | A gateway's clock is behind the cluster's. | The gateway expires messages late by that much. A visibility timeout or a delay in that gateway's queues can end early by that much, once the clock is corrected or another gateway takes over. If that happens repeatedly during one visibility timeout, the errors add up."
 )
@@ -58,6 +60,7 @@ func TestExemptionsAreDocumented(t *testing.T) {
 	for file, exemptions := range map[string][]exemption{
 		"docs/edge-cases.md": {lostForward, estimatedCounts, laggingCounts, recountedOutcomes, staleSettings, ownMessageID, stalledAcrossPurge, missedPurge, twoGroups, lateRetry, forgottenIDs, forgottenHandles, clockBehind},
 		"docs/guarantees.md": {mayTakeEffect, lostReceive, pendingPublications},
+		"docs/sns.md":        {removedWhileDenied},
 	} {
 		page, err := os.ReadFile("../../../../" + file)
 		testcheck.Must(t, err)

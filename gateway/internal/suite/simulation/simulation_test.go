@@ -43,6 +43,7 @@ func source(seed, n uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, n)) }
 // A third part, growth, lets FIFO queues split at their message rate; see growthRun.
 // A fourth part, bystander, changes the queues of a topic that another application reads; see bystanderRun.
 // A fifth part, neighbors, redrives and replays on a topic that several queues share; see neighborsRun.
+// TestRounds complements these parts: it has no faults, but makes every call in every state of a message.
 // A run of two or more seeds also fails if a kind of fault never took effect.
 // A seed does not fix the order of goroutines, so testfault.KeepHistory writes the history of a failure to a file.
 func TestSimulation(t *testing.T) {
