@@ -22,6 +22,8 @@ type sharedBudget struct {
 }
 
 // budgets has an entry for each driver with an open Writer. A driver offers no place to keep that.
+//
+//nolint:gochecknoglobals // Writers that know nothing of each other must find the same budget.
 var budgets = struct {
 	sync.Mutex
 	byDriver map[*ydb.Driver]*sharedBudget
