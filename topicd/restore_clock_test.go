@@ -92,6 +92,29 @@ func TestClockIsComparedWithTheTimeOfTheBackupIfThatIsKnown(t *testing.T) {
 	})
 }
 
+func TestCopyWithAWriteFromAFastClockStartsOnceItIsDated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewMem()
+		ts, clock := startWithClock(t, disk, 0)
+		ts.createRetained(t, 0)
+		clock.Set(30 * time.Minute)
+		ts.mustWriter(t, "t", "p", 0).write(1, "m")
+		testcheck.Must(t, ts.Close())
+
+		options := store.Options{FS: disk, Dir: "data"}
+		testcheck.Must(t, store.MarkRestored(options, time.Time{}))
+		if _, err := New(Options{FS: disk, DataDir: "data"}); err == nil || !strings.Contains(err.Error(), "30m0s behind") {
+			t.Fatalf("starting on the undated copy: %v", err)
+		}
+
+		testcheck.Must(t, store.MarkRestored(options, time.Now()))
+		ts, _ = startWithClock(t, disk, 0)
+		if history := ts.restoresOf(t); len(history) != 1 || history[0].SavedMs != time.Now().UnixMilli() {
+			t.Errorf("the restores are %+v, want one that was saved now", history)
+		}
+	})
+}
+
 func TestRestoreAllowsTheSkewBetweenTwoMachines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ts, _ := startWithClock(t, markedCopy(t), -restoreClockSkew)

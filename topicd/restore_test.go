@@ -39,7 +39,7 @@ func markedCopy(t *testing.T, consumers ...*Ydb_Topic.Consumer) *vfs.MemFS {
 	}
 
 	testcheck.Must(t, ts.Close())
-	testcheck.Must(t, store.MarkRestored(store.Options{FS: disk, Dir: "data"}))
+	testcheck.Must(t, store.MarkRestored(store.Options{FS: disk, Dir: "data"}, time.Time{}))
 	return disk.CrashClone(vfs.CrashCloneCfg{})
 }
 
@@ -126,7 +126,7 @@ func TestRestoreRejectsEveryEarlierClient(t *testing.T) {
 		ts := startOnDisk(t, disk)
 		before := ts.store.Position()
 		testcheck.Must(t, ts.Close())
-		testcheck.Must(t, store.MarkRestored(store.Options{FS: disk, Dir: "data"}))
+		testcheck.Must(t, store.MarkRestored(store.Options{FS: disk, Dir: "data"}, time.Time{}))
 
 		var after store.Position
 		for _, when := range []string{"restore", "restart"} {

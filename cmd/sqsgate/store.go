@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"time"
 
 	"sqsgate/internal/format"
 	"sqsgate/topicd"
@@ -32,12 +33,13 @@ func (c *verifyCommand) Run(ctx context.Context, p *process) error {
 
 // markRestoredCommand marks a data directory as sqsgate backup marks its copies.
 type markRestoredCommand struct {
-	Dir string `arg:"" type:"existingdir" help:"Data directory of serve or topicd."`
+	Dir   string    `arg:"" type:"existingdir" help:"Data directory of serve or topicd."`
+	Saved time.Time `placeholder:"TIME" help:"When the copy was made, such as 2027-01-05T12:00:00Z. Set it only if the copy has times from a clock that was ahead. Default: the time of the backup, or of the last write."`
 }
 
 // Run marks the directory, unless it is in use, corrupt or no data directory.
 func (c *markRestoredCommand) Run(p *process) error {
-	if err := topicd.MarkRestored(c.Dir, uint32(format.Latest), storeLogger(p)); err != nil {
+	if err := topicd.MarkRestored(c.Dir, c.Saved, uint32(format.Latest), storeLogger(p)); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintf(p.stdout, "%s is marked as restored\n", c.Dir)

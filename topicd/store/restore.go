@@ -21,9 +21,10 @@ const (
 	spaceRestores = 0x05
 )
 
-// MarkRestored marks the store in o.Dir as a restored copy, as a backup is marked. It fails with ErrLocked while the
-// store is open, and otherwise with the errors of Open, or with fs.ErrNotExist if the directory holds no store.
-func MarkRestored(o Options) error {
+// MarkRestored marks the store in o.Dir as a restored copy, as a backup is marked. saved is when the copy was made,
+// or zero to keep the time of an existing mark. It fails with ErrLocked while the store is open, and otherwise with the
+// errors of Open, or with fs.ErrNotExist if the directory holds no store.
+func MarkRestored(o Options, saved time.Time) error {
 	s, err := newStore(o)
 	if err != nil {
 		return err
@@ -32,7 +33,8 @@ func MarkRestored(o Options) error {
 		return err
 	}
 
-	err = s.guard(func() error { return s.inspect(s.markInspected) })
+	mark := func() error { return s.markSavedAt(saved) }
+	err = s.guard(func() error { return s.inspect(mark) })
 	return errors.Join(err, s.lock.Close())
 }
 
@@ -43,7 +45,10 @@ type restoreMark struct {
 }
 
 // markInspected durably marks the store, which must have passed inspection. An existing mark keeps its time.
-func (s *Store) markInspected() error {
+func (s *Store) markInspected() error { return s.markSavedAt(time.Time{}) }
+
+// markSavedAt is markInspected, but replaces the time unless saved is zero.
+func (s *Store) markSavedAt(saved time.Time) error {
 	fsys := s.opts.FS
 	mark, err := readRestoreMark(fsys, s.opts.Dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -51,6 +56,9 @@ func (s *Store) markInspected() error {
 	}
 
 	mark.Batch = s.round
+	if !saved.IsZero() {
+		mark.Saved = saved
+	}
 	return errors.Join(writeRestoreMark(fsys, s.opts.Dir, mark), syncDir(fsys, s.opts.Dir))
 }
 

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"strings"
 	"testing"
+	"time"
 	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -55,9 +56,9 @@ func TestMarkIsVoidOnceTheStoreHasAdvanced(t *testing.T) {
 				advance(t, mustOpen(t, o))
 				wantMarked(t, o, false)
 
-				testcheck.Must(t, MarkRestored(o))
+				testcheck.Must(t, MarkRestored(o, time.Time{}))
 				advance(t, mustOpen(t, o))
-				testcheck.Must(t, MarkRestored(o)) // It renews a void mark.
+				testcheck.Must(t, MarkRestored(o, time.Time{})) // It renews a void mark.
 				wantMarked(t, o, true)
 
 				advance(t, mustOpen(t, o))

@@ -49,7 +49,7 @@ func TestBackupIsMarkedAsRestored(t *testing.T) {
 
 		current, released := memOptions(vfs.NewMem()), memOptions(vfs.NewMem())
 		_, err := ReceiveBackup(t.Context(), current, opener(archive))
-		testcheck.Must(t, errors.Join(err, MarkRestored(current)))
+		testcheck.Must(t, errors.Join(err, MarkRestored(current, time.Time{})))
 		wantMark(mustOpen(t, current), now, true)
 
 		_, err = ReceiveBackup(t.Context(), released, opener(withoutMark(t, archive)))
