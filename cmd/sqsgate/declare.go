@@ -75,10 +75,13 @@ func checkChange(cfg config.Config, stored *catalog.Catalog) error {
 	if stored.Renames() {
 		remedy = "restore --queue-root and --consumer"
 	}
-	if _, renamed := errors.AsType[*declare.RenameError](err); renamed {
+	switch _, renamed := errors.AsType[*declare.RenameError](err); {
+	case renamed:
 		remedy += ", unsubscribe, and subscribe the queue by its new name after the change"
-	} else {
-		remedy += ", or declare the corrected Policy, or start once with --auth-policies off and correct it before you enforce policies again"
+	case errors.Is(err, auth.ErrSharedDenial):
+		remedy += ", or keep clients away, start once with --auth-policies off, and give each of those its own Deny"
+	default:
+		remedy += ", and before you try again, store a Policy that holds under both settings, such as one that lists the old and the new ARNs"
 	}
 	return &catalog.SettingsError{Setting: setting, Value: value, Err: fmt.Errorf("%w; %s", err, remedy)}
 }

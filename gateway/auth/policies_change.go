@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -17,14 +18,17 @@ import (
 // Policies name queues and SNS topics by ARN, and an ARN depends on the server's settings. This file compares what the
 // policies mean under the recorded settings with what they would mean under those of a starting server.
 
+// ErrSharedDenial means that renaming the queues could lift a Deny in a way that no wording of its policy prevents.
+var ErrSharedDenial = errors.New("could stop applying to the other queues and SNS topics on its YDB topic")
+
 // ARNSettings returns the options that the catalog records for CheckChange.
 func (o *Options) ARNSettings() catalog.ARNSettings {
 	return catalog.ARNSettings{Account: o.Account, Region: o.Region, StrictARNs: o.StrictARNs}
 }
 
 // CheckChange returns an error if the server's settings differ from those that the catalog has recorded, so that an
-// enforced policy would lose a Deny or begin to deny a subscription's deliveries. The policy of a declared queue or SNS
-// topic counts instead of the stored one. The catalog's log must have been read.
+// enforced policy would lose a Deny or begin to deny a subscription's deliveries. Both the stored and the declared
+// policy must pass, because requests use the stored one until the declaration is applied. The catalog's log must have been read.
 func (p *Policies) CheckChange(declared []catalog.Queue) error {
 	o := *p.opts
 	recorded := o.Catalog.ARNSettings().CompletedBy(o.ARNSettings())
@@ -45,11 +49,13 @@ func (p *Policies) CheckChange(declared []catalog.Queue) error {
 	}
 
 	c := settingsChange{before: NewPolicies(former), after: NewPolicies(o), catalog: o.Catalog}
-	c.collect(declared)
-	if err := c.checkDenials(); err != nil {
+	if err := c.check(nil); err != nil {
 		return err
 	}
-	return c.checkDeliveries()
+	if err := c.check(declared); err != nil {
+		return fmt.Errorf("with the declared policies, %w", err)
+	}
+	return nil
 }
 
 // DeliveryTargets yields the entry name of each stored subscription with the name of its queue, and again with that of its
@@ -75,8 +81,17 @@ type settingsChange struct {
 	catalog       *catalog.Catalog
 
 	// old and renamed hold the same queues and SNS topics, by their names before and after the change. Both have the
-	// policies that will apply afterwards.
+	// same policies.
 	old, renamed map[string]catalog.Queue
+}
+
+// check returns an error if the change would do harm once the given declarations have replaced the stored policies.
+func (c *settingsChange) check(declared []catalog.Queue) error {
+	c.collect(declared)
+	if err := c.checkDenials(); err != nil {
+		return err
+	}
+	return c.checkDeliveries()
 }
 
 // collect fills in c.old and c.renamed. The declared entries have their new names.
@@ -125,21 +140,20 @@ func (c *settingsChange) checkDenials() error {
 		before := c.before.compiledOf(&q)
 		arns := c.arnsOf(name)
 		if statement := before.LiftedDenial(c.after.compiledOf(&q), arns, values); statement != "" {
-			return fmt.Errorf("the Deny in %s of the Policy of %s would stop matching, because it depends on the former region or on an ARN such as %s",
-				statement, entry.Describe(name), arns.Before)
+			return fmt.Errorf("the Deny in %s of the Policy of %s would stop matching, because it depends on the region or on an ARN (its own would be %s)",
+				statement, entry.Describe(name), arns.After)
 		}
 
 		// A Deny reaches the other users of its YDB topic through their names; see Guard.deniedByOthers.
 		denials := before.Denials(arns.Before)
 		if len(denials) > 0 && usersOf[q.Topic] > 1 && c.catalog.Renames() {
-			return fmt.Errorf("the Deny in %s of the Policy of %s could stop applying to the other queues and SNS topics on its YDB topic",
-				denials[0].Name, entry.Describe(name))
+			return fmt.Errorf("the Deny in %s of the Policy of %s %w", denials[0].Name, entry.Describe(name), ErrSharedDenial)
 		}
 	}
 	return nil
 }
 
-// checkAccount returns an error if the account changes, and a Deny has the former one anywhere in its text.
+// checkAccount returns an error if the account changes, and a Deny names the former one without the new one beside it.
 func (c *settingsChange) checkAccount() error {
 	former := c.before.opts.Account
 	if former == c.after.opts.Account {
@@ -148,8 +162,9 @@ func (c *settingsChange) checkAccount() error {
 
 	for _, name := range slices.Sorted(maps.Keys(c.renamed)) {
 		q := c.renamed[name]
-		if statement := c.after.compiledOf(&q).DenialNaming(former); statement != "" {
-			return fmt.Errorf("the account was %s, which the Deny in %s of the Policy of %s names", former, statement, entry.Describe(name))
+		if statement := c.after.compiledOf(&q).DenialTiedTo(former, c.after.opts.Account); statement != "" {
+			return fmt.Errorf("the account was %s, which the Deny in %s of the Policy of %s names without the new account in the same list",
+				former, statement, entry.Describe(name))
 		}
 	}
 	return nil

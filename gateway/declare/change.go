@@ -9,7 +9,7 @@ import (
 )
 
 // CheckChange returns an error if the settings o differ from those that o.Catalog has recorded in a way that would
-// disconnect a subscription or lift a Deny. A declared policy counts instead of the stored one. The error is a
+// disconnect a subscription or lift a Deny. It checks the stored and the declared policies. The error is a
 // *RenameError unless only a policy is in the way. The catalog's log must have been read.
 func CheckChange(o auth.Options, queues []Queue, topics []declared.Topic) error {
 	p := auth.NewPolicies(o)

@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -17,17 +16,6 @@ func (p *Policy) OfOtherAccounts(account string) (names []string) {
 		}
 	}
 	return names
-}
-
-// DenialNaming returns the name of the first Deny that has an account anywhere in its text, or "".
-func (p *Policy) DenialNaming(account string) string {
-	word := regexp.MustCompile(`\b` + regexp.QuoteMeta(account) + `\b`)
-	for i := range p.Statements {
-		if s := &p.Statements[i]; s.Deny && word.Match(s.text) {
-			return s.Name
-		}
-	}
-	return ""
 }
 
 // noteAccounts records the AWS account IDs in a list of principals, resources or condition values, for Policy.OfOtherAccounts.

@@ -29,6 +29,11 @@ func TestChangeOfSettingsKeepsDenialsAndDeliveries(t *testing.T) {
 	denyOn := func(resource string) []string {
 		return []string{teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:PurgeQueue", `"Resource":"`+resource+`"`)}
 	}
+	denyExcept := func(resource string) []string {
+		return []string{teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:PurgeQueue", `"NotResource":"`+resource+`"`)}
+	}
+	const oldShop, newShop = teststack.QueueARNPrefix + "shop", "arn:aws:sqs:eu-west-1:000000000000:shop"
+	bothRegions := []string{teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:PurgeQueue", `"Resource":["`+oldShop+`","`+newShop+`"]`)}
 	allowNews := []string{teststack.Statement("Allow", teststack.AnyPrincipal, "*", `"Condition":{"ArnEquals":{"aws:SourceArn":"`+news+`"}}`)}
 	subscribe := func(queue string, more ...string) func(*teststack.Stack) {
 		return func(s *teststack.Stack) {
@@ -44,14 +49,20 @@ func TestChangeOfSettingsKeepsDenialsAndDeliveries(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		statements []string // of the queue shop
+		declared   []string // replace them
 		prepare    func(*teststack.Stack)
 		to         auth.Options
 		mode, want string
 	}{
-		"resource, lax region":       {statements: denyOn(teststack.QueueARNPrefix + "shop"), to: region},
-		"resource, strict region":    {statements: denyOn(teststack.QueueARNPrefix + "shop"), to: strictRegion, want: lifted},
-		"resource, policies off":     {statements: denyOn(teststack.QueueARNPrefix + "shop"), to: strictRegion, mode: "off"},
-		"resource, audit":            {statements: denyOn(teststack.QueueARNPrefix + "shop"), to: strictRegion, mode: "audit", want: lifted},
+		"resource, lax region":       {statements: denyOn(oldShop), to: region},
+		"resource, strict region":    {statements: denyOn(oldShop), to: strictRegion, want: lifted},
+		"resource, policies off":     {statements: denyOn(oldShop), to: strictRegion, mode: "off"},
+		"resource, audit":            {statements: denyOn(oldShop), to: strictRegion, mode: "audit", want: lifted},
+		"both regions":               {statements: bothRegions, declared: denyOn(newShop), to: strictRegion},
+		"corrected only as declared": {statements: denyOn(oldShop), declared: denyOn(newShop), to: strictRegion, want: lifted},
+		"corrected only as stored":   {statements: bothRegions, declared: denyOn(oldShop), to: strictRegion, want: "with the declared policies"},
+		"excepted region":            {statements: denyIf("StringNotEquals", "aws:RequestedRegion", "eu-west-1"), to: region, want: lifted},
+		"unrelated excepted region":  {statements: denyIf("StringNotEquals", "aws:RequestedRegion", "us-west-2"), to: region},
 		"some regions":               {statements: denyOn("arn:aws:sqs:us-*:*:shop"), to: strictRegion, want: lifted},
 		"any region":                 {statements: denyOn("arn:aws:sqs:*:*:shop"), to: strictRegion},
 		"another resource":           {statements: denyOn(teststack.QueueARNPrefix + "other"), to: strictRegion},
@@ -65,7 +76,9 @@ func TestChangeOfSettingsKeepsDenialsAndDeliveries(t *testing.T) {
 		"missing Allow":              {prepare: subscribeShop, to: strictRegion, mode: "enforce"},
 
 		"plain queue":          {to: consumer},
-		"renamed resource":     {statements: denyOn(teststack.QueueARNPrefix + "shop"), to: consumer, want: lifted},
+		"renamed resource":     {statements: denyOn(oldShop), to: consumer, want: lifted},
+		"excepted new name":    {statements: denyExcept("arn:aws:sqs:*:*:*@*"), to: consumer, want: lifted},
+		"unrelated exception":  {statements: denyExcept("arn:aws:sqs:*:*:jobs"), to: consumer},
 		"both names":           {statements: denyOn(teststack.QueueARNPrefix + "shop*"), to: consumer},
 		"sibling":              {statements: denyOn("*"), prepare: func(s *teststack.Stack) { s.CreateQueue("shop@audit", nil) }, to: consumer, want: shared},
 		"renamed subscriber":   {prepare: subscribeShop, to: consumer, mode: "off", want: stranded},
@@ -85,6 +98,11 @@ func TestChangeOfSettingsKeepsDenialsAndDeliveries(t *testing.T) {
 				testcheck.Must(t, s.Catalog.RecordARNSettings(t.Context(), catalog.ARNSettings{Account: "000000000000", Region: "us-east-1"}))
 				testcheck.Elapse(time.Second)
 
+				var queues []declare.Queue
+				if c.declared != nil {
+					queues = []declare.Queue{{Name: "shop", Attributes: teststack.Attributes{"Policy": teststack.Policy(c.declared...)}}}
+				}
+
 				err := errors.New("the catalog was not inspected")
 				testcheck.Must(t, catalog.Inspect(t.Context(), catalog.Options{
 					Topics: server.Conn.Topics(), Scheme: server.Conn.Scheme(),
@@ -92,7 +110,7 @@ func TestChangeOfSettingsKeepsDenialsAndDeliveries(t *testing.T) {
 				}, func(stored *catalog.Catalog) {
 					c.to.Catalog = stored
 					c.to.Policies = cmp.Or(c.mode, "deny")
-					err = declare.CheckChange(c.to, nil, nil)
+					err = declare.CheckChange(c.to, queues, nil)
 				}))
 				if (err == nil) != (c.want == "") || (err != nil && !strings.Contains(err.Error(), c.want)) {
 					t.Errorf("got the error %v, want %q", err, c.want)

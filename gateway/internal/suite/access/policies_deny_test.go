@@ -240,11 +240,13 @@ func TestOnlyADenyOfTheRecordedAccountPreventsItsChange(t *testing.T) {
 	t.Parallel()
 	const former, otherUser = "111122223333", `"arn:aws:iam::111122223333:user/SHOP"`
 	for statement, names := range map[string]bool{
-		teststack.Statement("Deny", teststack.AnyPrincipal, "*", `"Resource":"arn:aws:sqs:*111122223333:shop"`): true,
-		teststack.Statement("Deny", `{"AWS":[`+otherUser+`,"arn:aws:iam::000000000000:user/GUEST"]}`, "*"):      true,
-		denyIf("StringEquals", "aws:PrincipalAccount", former)[0]:                                               true,
-		teststack.Statement("Deny", `{"AWS":"444455556666"}`, "*"):                                              false,
-		teststack.Statement("Allow", `{"AWS":`+otherUser+`}`, "*"):                                              false,
+		teststack.Statement("Deny", teststack.AnyPrincipal, "*", `"Resource":"arn:aws:sqs:*111122223333:shop"`):        true,
+		teststack.Statement("Deny", `{"AWS":[`+otherUser+`,"arn:aws:iam::000000000000:user/GUEST"]}`, "*"):             true,
+		denyIf("StringEquals", "aws:PrincipalAccount", former)[0]:                                                      true,
+		teststack.Statement("Deny", `{"AWS":"111122223333"}`, "*", `"Sid":"000000000000"`):                             true,
+		teststack.Statement("Deny", `{"AWS":[`+otherUser+`,"arn:aws:iam::000000000000:user/SHOP"]}`, "sqs:PurgeQueue"): false,
+		teststack.Statement("Deny", `{"AWS":"444455556666"}`, "*"):                                                     false,
+		teststack.Statement("Allow", `{"AWS":`+otherUser+`}`, "*"):                                                     false,
 	} {
 		for _, mode := range []string{"off", "audit", "deny", "enforce"} {
 			teststack.Run(t, teststack.WithPolicies(t, mode), func(t *testing.T, s *teststack.Stack) {
@@ -266,16 +268,19 @@ func TestOnlyADenyOfTheRecordedAccountPreventsItsChange(t *testing.T) {
 
 				s.WantAs("ADMIN", "CreateQueue", object{"QueueName": "shop", "Attributes": attributes}, "200")
 				s.WantAs("SHOP", "SendMessage", teststack.SendParams("shop"), "200")
-				s.CreateSNSTopic("news", attributes)
 				check(nil, nil, "")
 
 				record(former)
-				check(nil, replacing, "queue shop")
-				check(replacing, nil, "SNS topic news")
-				check(replacing, replacing, "")
+				check(nil, nil, "queue shop")
+				check(replacing, nil, "queue shop")
 
 				s.WantAs("ADMIN", "DeleteQueue", object{"QueueUrl": "shop"}, "200")
-				check(attributes, replacing, "queue shop")
+				check(nil, nil, "")
+				check(attributes, nil, "queue shop")
+				check(nil, attributes, "SNS topic news")
+
+				s.CreateSNSTopic("news", attributes)
+				check(nil, replacing, "SNS topic news")
 
 				options.Account = former
 				check(attributes, nil, "")
