@@ -21,12 +21,17 @@ func (r *Resolver) rejectNearMiss(ctx *kong.Context, auth Auth) error {
 	var protective []string
 	for _, s := range new(Config).settings() {
 		if isProtective(s.name) && hasFlag(ctx, s.name) {
-			protective = append(protective, envName(s.name))
+			protective = append(protective, s.name)
 		}
 	}
 
 	unknown := r.unknownNames(ctx.Model, auth)
-	i := slices.IndexFunc(unknown, func(name string) bool { return resemblesAny(withoutValue(name), protective) })
+	if r.env["SQSGATE_KEY_FILE"] != "" && r.env["SQSGATE_CERT_FILE"] == "" { // The client commands need both.
+		unknown = append(unknown, "SQSGATE_KEY_FILE")
+	}
+	i := slices.IndexFunc(unknown, func(name string) bool {
+		return slices.ContainsFunc(protective, func(flag string) bool { return resembles(withoutValue(name), flag) })
+	})
 	if i < 0 {
 		return nil
 	}
@@ -44,29 +49,43 @@ func isProtective(flag string) bool {
 	return matches(`^(config|audit-log|console-(off|read-only)|topicd-(user|password)|(auth|admin-token|peer-secret|tls|(sqs|admin|peer)-tls)(-.*)?)$`, flag)
 }
 
-// resemblesAny reports whether an unknown variable is a near miss of one of the given variables.
-func resemblesAny(name string, variables []string) bool {
-	if slices.Contains(variables, meantVariable(name)) {
+// resembles reports whether an unknown variable was probably meant to set a flag.
+func resembles(name, flag string) bool {
+	name = strings.ToUpper(name)
+	variable := envName(flag)
+	words := strings.Fields(strings.ReplaceAll(strings.TrimPrefix(name, "SQSGATE"), "_", " "))
+	if paraphrases(strings.Join(words, " "), flag) {
 		return true
 	}
 
-	words := strings.TrimPrefix(strings.ToUpper(name), "SQSGATE")
-	return slices.ContainsFunc(variables, func(variable string) bool {
-		continues := strings.HasPrefix(squeezed(strings.ToUpper(name)), squeezed(variable)) // SQSGATE_TOPICD_USERNAME
-		omitsGroup := strings.Count(words, "_") > 1 && strings.HasSuffix(variable, words)   // SQSGATE_KEYS_FILE
-		return continues || omitsGroup || sharesSecurityGroup(words, variable)
-	})
+	if strings.HasPrefix(squeezed(name), squeezed(variable)) { // SQSGATE_TOPICD_USERNAME
+		return flag != "config" // Deployment tools set variables such as SQSGATE_CONFIG_HASH.
+	}
+	omitsGroup := len(words) > 1 && strings.HasSuffix(variable, "_"+strings.Join(words, "_")) // SQSGATE_READ_ONLY
+	return omitsGroup || meantVariable(name) == variable
 }
 
-// sharesSecurityGroup reports whether the words of a name begin with the group of a variable, and all settings of that
-// group are protective, as in SQSGATE_AUTH and SQSGATE_SQS_TLS_CA.
-func sharesSecurityGroup(words, variable string) bool {
-	for _, last := range []string{"_AUTH_", "_TLS_"} {
-		if front, _, found := strings.Cut(strings.TrimPrefix(variable, "SQSGATE"), last); found {
-			return strings.HasPrefix(words+"_", front+last)
-		}
+// paraphrases reports whether words in upper case, separated by spaces, are another way to name a flag or its group.
+func paraphrases(words, flag string) bool {
+	if matches(`^(YDB|OTLP|OTEL)\b`, words) { // These concern the server's own connections to others.
+		return false
 	}
-	return false
+
+	const file = `( ?(FILE|FILENAME|PATH|DIR|YAML|YML))`
+	const tls = `(M?TLS|SSL|CERT|CERTIFICATE|CLIENT ?CA)\b`
+	pattern, ok := map[string]string{
+		"config":         `^(CFG|CONF|CONFIG|CONFIGURATION)S?` + file + `*$`,
+		"auth-mode":      `\bAUTH(N|Z|ENTICATION|ORIZATION)?\b`,
+		"auth-keys-file": `^(ACCESS ?)?(KEYS|KEYS?` + file + `+)$`,
+		"admin-token":    `^(ADMIN|CONSOLE) (\w+ )*(TOKEN|PASSWORD|PASSWD|PASS|SECRET|KEY)\b`,
+		"peer-secret":    `^PEER (\w+ )*(TOKEN|PASSWORD|PASSWD|PASS|KEY)\b`,
+		"sqs-tls-cert":   `\b` + tls,
+		"tls-cert":       `^(TOPICD? )?` + tls,
+		"topicd-user":    `^TOPIC (USER|USERNAME|PASSWORD)\b`,
+		"audit-log":      `^AUDIT` + file + `*$`,
+		"console-off":    `^(CONSOLE (DIS|EN)ABLED?|(NO|DISABLE) CONSOLE)$`,
+	}[flag]
+	return ok && matches(pattern, words)
 }
 
 // rejectDisabledKeys rejects access keys that the configuration file turns off. The file may be older than the keys,

@@ -27,8 +27,11 @@ func TestOnlyNearMissesOfProtectiveSettingsStopTheStart(t *testing.T) {
 	t.Parallel()
 	for stops, names := range map[bool]string{
 		true: `CONFIG_FILE CONFIGFILE CONF AUTH AUTHMODE AUTH_ENABLED auth_mode KEYS_FILE SQS_TLS_CLIENTCA SQS_TLS_CA TLS TLS_CLIENT_CA CLIENT_CA
-			ADMIN_TOKN ADMIN_TOKEN_PATH ADMIN_TLS_CRT PEER_SECRETS PEER_TLS_CA_FILE TOPICD_USERNAME TOPICD_PASSWD READ_ONLY CONSOLE_READONLY AUDIT_LOG_FILE`,
+			ADMIN_TOKN ADMIN_TOKEN_PATH ADMIN_TLS_CRT PEER_SECRETS PEER_TLS_CA_FILE TOPICD_USERNAME TOPICD_PASSWD READ_ONLY CONSOLE_READONLY AUDIT_LOG_FILE
+			ADMIN_AUTH_TOKEN ADMIN_PASSWORD SQS_CLIENT_CA ADMIN_CLIENT_CA SQS_SSL_CERT AUTHENTICATION_MODE AUDIT_FILE KEY_FILE
+			config CONFG CONFIG_PATH KEYS PEER_PASSWORD TOPIC_PASSWORD CONSOLE_DISABLED`,
 		false: `LOGLEVEL AUTHOR PORT USER MODE KEY YDB_URL YDB_TLS YDB_TOKN LISTN DATADIR CONSUMERS TOPICD_PROFIL
+			CONFIG_HASH CONFIG_CHECKSUM CONFIGMAP_NAME CONFIG_ID CONFIGURED AUDIT_QUEUE_URL ADMIN_URL CONSOLE_URL SECRET_KEY YDB_AUTH
 			SERVICE_HOST CONFIG_SERVICE_HOST AUTH_SERVICE_PORT_HTTP TLS_PORT_443_TCP_ADDR`,
 	} {
 		for name := range strings.FieldsSeq(names) {
@@ -37,6 +40,19 @@ func TestOnlyNearMissesOfProtectiveSettingsStopTheStart(t *testing.T) {
 			if text := fmt.Sprint(err); strings.Contains(text, "SQSGATE_"+name) != stops || strings.Contains(text, "hush") {
 				t.Errorf("SQSGATE_%s: got %v, want an error: %t", name, err, stops)
 			}
+		}
+	}
+}
+
+func TestKeyFileOfAClientStopsTheStartOnlyWithoutItsCertificate(t *testing.T) {
+	t.Parallel()
+	for env, stops := range map[string]bool{"SQSGATE_KEY_FILE=k": true, "SQSGATE_KEY_FILE=k SQSGATE_CERT_FILE=c": false} {
+		var command struct {
+			Config
+			CertFile, KeyFile string
+		}
+		if err := leftOpen(t, &command, &command.Auth, nil, strings.Fields(env)); (err != nil) != stops {
+			t.Errorf("%s: got %v, want an error: %t", env, err, stops)
 		}
 	}
 }
