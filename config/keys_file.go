@@ -55,6 +55,32 @@ func OpenKeysFile(path string) (*KeysFile, error) {
 // ParseKeysFile parses and validates a keys file: a mapping with the list "keys", either as JSON or
 // as YAML that ends with the line "...".
 func ParseKeysFile(raw []byte) (*KeysFile, error) {
+	f, err := parseKeyList(raw)
+	if err != nil {
+		return nil, err
+	}
+
+	if f.keys, err = decodeItems(f.list, "keys", decodeKey); err != nil {
+		return nil, err
+	}
+	if err := f.keys.validate(); err != nil {
+		return nil, withoutSetting(err)
+	}
+	return f, nil
+}
+
+// OpenKeysFileToRemove reads a keys file whose keys may be invalid. The result supports only Remove, and Encode, which
+// validates the remaining keys.
+func OpenKeysFileToRemove(path string) (*KeysFile, error) {
+	raw, err := ReadKeysFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return parseKeyList(raw)
+}
+
+// parseKeyList parses a keys file, but does not decode the items of its list.
+func parseKeyList(raw []byte) (*KeysFile, error) {
 	if json.Valid(raw) {
 		raw = yamlOfJSON(raw)
 	} else if !bytes.HasSuffix(bytes.TrimRight(raw, " \t\r\n"), []byte("\n"+endMarker)) {
@@ -79,13 +105,6 @@ func ParseKeysFile(raw []byte) (*KeysFile, error) {
 	}
 	if f.list == nil || f.list.Kind != yaml.SequenceNode {
 		return nil, errors.New(`want a list of keys; a file without keys has "keys: []"`)
-	}
-
-	if f.keys, err = decodeItems(f.list, "keys", decodeKey); err != nil {
-		return nil, err
-	}
-	if err := f.keys.validate(); err != nil {
-		return nil, withoutSetting(err)
 	}
 	return f, nil
 }
@@ -146,16 +165,28 @@ func (f *KeysFile) Add(key Key) error {
 	return nil
 }
 
-// Remove removes a key and reports whether the file had it.
+// Remove removes every key with an ID and reports whether the file had one.
 func (f *KeysFile) Remove(accessKeyID string) bool {
-	i := slices.IndexFunc(f.keys, func(k Key) bool { return k.AccessKeyID == accessKeyID })
-	if i < 0 {
+	hasID := func(item *yaml.Node) bool { return keyIDOf(item) == accessKeyID }
+	if !slices.ContainsFunc(f.list.Content, hasID) {
 		return false
 	}
-	f.keys = slices.Delete(f.keys, i, i+1)
-	f.list.Content = slices.Delete(f.list.Content, i, i+1)
+	f.keys = slices.DeleteFunc(f.keys, func(k Key) bool { return k.AccessKeyID == accessKeyID })
+	f.list.Content = slices.DeleteFunc(f.list.Content, hasID)
 	expandAliases(f.list) // their anchors may have been in the removed key
 	return true
+}
+
+// keyIDOf returns the access key ID of a list item that may be invalid, or "" if it has none.
+func keyIDOf(item *yaml.Node) string {
+	content := mergedContent(resolveAlias(item), flagName)
+	for i := 0; i < len(content); i += 2 {
+		if flagName(content[i].Value) == "access-key-id" {
+			id, _ := text(resolveAlias(content[i+1])) // A value that is not a text is no ID.
+			return id
+		}
+	}
+	return ""
 }
 
 // expandAliases replaces the aliases and merge keys below n with what they refer to. It removes the anchors, because

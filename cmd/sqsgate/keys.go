@@ -54,7 +54,7 @@ func (c *keysAddCommand) Run(ctx context.Context, p *process) error {
 	}
 
 	var earlier config.Keys
-	err := editKeysFile(ctx, c.File, true, func(f *config.KeysFile) error {
+	err := editKeysFile(ctx, c.File, openOrNewKeysFile, func(f *config.KeysFile) error {
 		earlier = f.Keys()
 		if err := f.Add(key); err != nil || c.AllowMoreRights {
 			return err
@@ -141,7 +141,7 @@ type keysRevokeCommand struct {
 
 // Run removes a key.
 func (c *keysRevokeCommand) Run(ctx context.Context, p *process) error {
-	err := editKeysFile(ctx, c.File, false, func(f *config.KeysFile) error {
+	err := editKeysFile(ctx, c.File, config.OpenKeysFileToRemove, func(f *config.KeysFile) error {
 		if !f.Remove(c.ID) {
 			return fmt.Errorf("there is no key %q", c.ID)
 		}

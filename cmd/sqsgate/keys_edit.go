@@ -20,8 +20,8 @@ import (
 const lockTimeout = 30 * time.Second
 
 // editKeysFile applies an edit and replaces the file atomically and durably. Concurrent edits take
-// turns. With create, a missing file counts as one without keys.
-func editKeysFile(ctx context.Context, path string, create bool, edit func(*config.KeysFile) error) (err error) {
+// turns.
+func editKeysFile(ctx context.Context, path string, open func(path string) (*config.KeysFile, error), edit func(*config.KeysFile) error) (err error) {
 	defer func(given string) {
 		if err != nil {
 			err = fmt.Errorf("%s: %w", given, err)
@@ -39,10 +39,7 @@ func editKeysFile(ctx context.Context, path string, create bool, edit func(*conf
 	if err := lockExclusive(ctx, dir); err != nil {
 		return err
 	}
-	file, err := config.OpenKeysFile(path)
-	if create && errors.Is(err, fs.ErrNotExist) {
-		file, err = config.NewKeysFile(), nil
-	}
+	file, err := open(path)
 	if err != nil {
 		return err
 	}
@@ -57,6 +54,15 @@ func editKeysFile(ctx context.Context, path string, create bool, edit func(*conf
 		return err
 	}
 	return dir.Sync()
+}
+
+// openOrNewKeysFile reads a keys file. A missing file counts as one without keys.
+func openOrNewKeysFile(path string) (*config.KeysFile, error) {
+	file, err := config.OpenKeysFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return config.NewKeysFile(), nil
+	}
+	return file, err
 }
 
 func lockExclusive(ctx context.Context, f *os.File) error {

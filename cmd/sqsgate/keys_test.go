@@ -86,6 +86,7 @@ func TestRejectedKeyEditsChangeNothing(t *testing.T) {
 		{valid, "add --action=", "is unknown"},
 		{valid, "add --action=Send", "is unknown"},
 		{valid, "revoke B", `no key "B"`},
+		{"keys: [{access_key_id: A, secret: hush}, {access_key_id: B, secret: hush, queues: [orders]}]\n...\n", "revoke A", `would be invalid: key "B"`},
 		{"keys: [{access_key_id: A, secret: hush}]\n", "add", "incomplete"},
 	} {
 		path := filepath.Join(t.TempDir(), "keys.yaml")
@@ -95,6 +96,27 @@ func TestRejectedKeyEditsChangeNothing(t *testing.T) {
 		status, out := command(t, append(strings.Fields("keys "+c.args), "--file", path)...)
 		if after, _ := os.ReadFile(path); status == 0 || !strings.Contains(out, c.want) || !strings.Contains(out, path) || string(after) != c.file {
 			t.Errorf("%s: status %d, output %q, file %q", c.args, status, out, after)
+		}
+	}
+}
+
+func TestAnInvalidKeyCanBeRevoked(t *testing.T) {
+	t.Parallel()
+	for _, invalid := range []string{
+		"{access_key_id: A, secret: hush, queues: [orders]}",
+		"{queus: [orders-], access-key-id: A, secret: hush}",
+		"{access_key_id: A, secret: hush}, {access_key_id: A, secret: other}",
+	} {
+		path := filepath.Join(t.TempDir(), "keys.yaml")
+		testcheck.Must(t, os.WriteFile(path, []byte("keys: ["+invalid+", {access_key_id: B, secret: hush}]\n...\n"), 0o600))
+		if status, out := command(t, "keys", "revoke", "--file", path, "A"); status != 0 {
+			t.Fatalf("%s: status %d, output %q", invalid, status, out)
+		}
+
+		file, err := config.OpenKeysFile(path)
+		testcheck.Must(t, err)
+		if keys := file.Keys(); len(keys) != 1 || keys[0].AccessKeyID != "B" {
+			t.Errorf("%s: the file has the keys %v, want only B", invalid, keys)
 		}
 	}
 }
@@ -228,8 +250,8 @@ func TestKeyEditWaitsForAnother(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "keys.yaml")
 	synctest.Test(t, func(t *testing.T) {
-		err := editKeysFile(t.Context(), path, true, func(*config.KeysFile) error {
-			return editKeysFile(t.Context(), path, true, func(*config.KeysFile) error { return nil })
+		err := editKeysFile(t.Context(), path, openOrNewKeysFile, func(*config.KeysFile) error {
+			return editKeysFile(t.Context(), path, openOrNewKeysFile, func(*config.KeysFile) error { return nil })
 		})
 		if !errors.Is(err, syscall.EWOULDBLOCK) {
 			t.Errorf("an edit during another one returned %v", err)
