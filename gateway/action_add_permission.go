@@ -33,12 +33,9 @@ func (s *Server) changePolicy(ctx context.Context, c *request.Call, queueURL str
 	if err := s.guard.MayChangePolicy(c.Auth(), &q.Queue); err != nil {
 		return nil, err
 	}
-	_, err = s.catalog.Update(ctx, q.Name, func(now catalog.Queue) (map[string]string, error) {
+	_, err = s.catalog.Update(ctx, q.Name, func(now catalog.Queue) (catalog.Edit, error) {
 		policy, err := change(now.Attributes[api.AttrPolicy], s.broker.ARN(now.Name))
-		if err != nil {
-			return nil, err
-		}
-		return map[string]string{api.AttrPolicy: policy}, nil
+		return catalog.Edit{Set: map[string]string{api.AttrPolicy: policy}, DependsOn: []string{api.AttrPolicy}}, err
 	})
 	return &api.Nothing{}, err
 }

@@ -196,6 +196,19 @@ func joinEncryption(stored map[string]string) error {
 	return nil
 }
 
+// CheckedAgainst returns the stored attributes whose concurrent change could make the checked attributes in set invalid.
+func CheckedAgainst(set map[string]string) []string {
+	limit, setsLimit := set[AttrThroughputLimit]
+	scope, setsScope := set[AttrDeduplicationScope]
+	switch {
+	case limit == throughputPerGroup && !setsScope:
+		return []string{AttrDeduplicationScope}
+	case scope == ScopeQueue && !setsLimit:
+		return []string{AttrThroughputLimit}
+	}
+	return nil
+}
+
 func checkThroughput(stored, current map[string]string) error {
 	after := func(name string) string {
 		if v, ok := stored[name]; ok {

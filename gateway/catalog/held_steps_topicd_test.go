@@ -76,9 +76,9 @@ func TestUpdateWaitsForTheUpdateInFlight(t *testing.T) {
 
 		var seen string
 		err := s.whileHeld(isAlter, s.setting(c, writeSpeed, "2097152"), func() {
-			_, err := c.Update(s.ctx(), "q", func(q catalog.Queue) (map[string]string, error) {
+			_, err := c.Update(s.ctx(), "q", func(q catalog.Queue) (catalog.Edit, error) {
 				seen = q.Attributes[writeSpeed]
-				return attributes{}, nil
+				return catalog.Edit{}, nil
 			})
 			testcheck.Must(t, err)
 		})

@@ -55,11 +55,11 @@ func TestChangeLeavesAQueueThatHasReplacedItsOwn(t *testing.T) {
 			other, _ := s.gateway(nil)
 			q := s.createWith(c, "q", nil)
 
-			_, err := c.Update(s.ctx(), "q", func(catalog.Queue) (map[string]string, error) {
+			_, err := c.Update(s.ctx(), "q", func(catalog.Queue) (catalog.Edit, error) {
 				s.deleteQueue(other, "q")
 				testcheck.Sleep(time.Second)
 				s.createTopic(q.Topic, consumer)
-				return change, nil
+				return catalog.Edit{Set: change}, nil
 			})
 			if !errors.Is(err, catalog.ErrNotFound) {
 				t.Errorf("setting %v returned %v, want ErrNotFound", change, err)

@@ -1,6 +1,7 @@
 package catalog_test
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,6 +17,10 @@ import (
 	"sqsgate/topicd"
 )
 
+func onPolicy(set attributes) catalog.Edit {
+	return catalog.Edit{Set: set, DependsOn: []string{"Policy"}}
+}
+
 func TestConcurrentUpdatesLoseNothing(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *server) {
 		const gateways, rounds = 3, 10
@@ -27,9 +32,9 @@ func TestConcurrentUpdatesLoseNothing(t *testing.T) {
 			c, _ := s.gateway(func(o *catalog.Options) { o.SnapshotAfter = 5 })
 			updating.Go(func() {
 				for round := range rounds {
-					_, err := c.Update(s.ctx(), "q", func(q catalog.Queue) (map[string]string, error) {
+					_, err := c.Update(s.ctx(), "q", func(q catalog.Queue) (catalog.Edit, error) {
 						testcheck.Sleep(time.Millisecond) // The other gateways read the same value.
-						return attributes{"Policy": q.Attributes["Policy"] + "x"}, nil
+						return onPolicy(attributes{"Policy": q.Attributes["Policy"] + "x"}), nil
 					})
 					_, tagErr := c.SetTags(s.ctx(), "q", attributes{fmt.Sprint(g, "/", round): ""}, nil)
 					if err := errors.Join(err, tagErr); err != nil {
@@ -48,15 +53,15 @@ func TestConcurrentUpdatesLoseNothing(t *testing.T) {
 	})
 }
 
-// followPolicy keeps the Policy of the last record that sets one, as a gateway of release 0.19 does.
-func (s *server) followPolicy() *atomic.Value {
+// follow keeps the attribute of the last record that sets one, as a gateway of release 0.19 does.
+func (s *server) follow(attribute string) *atomic.Value {
 	last := new(atomic.Value)
 	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 		request, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
 		for _, m := range request.GetWriteRequest().GetMessages() {
 			var record struct{ Set attributes }
-			if json.Unmarshal(m.GetData(), &record) == nil && record.Set["Policy"] != "" {
-				last.Store(record.Set["Policy"])
+			if json.Unmarshal(m.GetData(), &record) == nil && record.Set[attribute] != "" {
+				last.Store(record.Set[attribute])
 			}
 		}
 		return topicd.Fault{}
@@ -70,15 +75,15 @@ func TestUpdateThatFailsAfterARaceIsUndone(t *testing.T) {
 		c, _ := s.gateway(nil)
 		other, _ := s.gateway(nil)
 		s.createWith(c, "q", attributes{speed: "1048576"})
-		lastPolicy := s.followPolicy()
+		lastPolicy := s.follow("Policy")
 
 		errTaken := errors.New("the label is taken")
-		_, err := c.Update(s.ctx(), "q", func(q catalog.Queue) (map[string]string, error) {
+		_, err := c.Update(s.ctx(), "q", func(q catalog.Queue) (catalog.Edit, error) {
 			if q.Attributes["Policy"] != "" {
-				return nil, errTaken
+				return catalog.Edit{}, errTaken
 			}
 			s.set(other, "q", "Policy", "deny")
-			return attributes{"Policy": "allow", speed: "2097152"}, nil
+			return onPolicy(attributes{"Policy": "allow", speed: "2097152"}), nil
 		})
 		q, _ := c.Cached("q")
 		if got := s.describe(q.Topic).GetPartitionWriteSpeedBytesPerSecond(); !errors.Is(err, errTaken) || q.Attributes["Policy"] != "deny" || got != 1048576 {
@@ -86,6 +91,102 @@ func TestUpdateThatFailsAfterARaceIsUndone(t *testing.T) {
 		}
 		if last := lastPolicy.Load(); last != "deny" {
 			t.Errorf("a gateway that applies every set record has the policy %q", last)
+		}
+	})
+}
+
+func TestUpdateIsRepeatedOnlyForWhatItDependsOn(t *testing.T) {
+	for name, test := range map[string]struct {
+		edit             catalog.Edit
+		attribute, value string // the concurrent change
+		attempts         int
+	}{
+		"no dependency":     {catalog.Edit{Set: attributes{"Policy": "new"}}, "Policy", "other", 1},
+		"another attribute": {onPolicy(attributes{"Policy": "new"}), "VisibilityTimeout", "7", 1},
+		"the same value":    {onPolicy(attributes{"Policy": "new"}), "Policy", "old", 1},
+		"another value":     {onPolicy(attributes{"Policy": "new"}), "Policy", "other", 2},
+		"a removal":         {onPolicy(attributes{"Policy": "new"}), "Policy", "", 2},
+		"a raised maximum":  {catalog.Edit{Set: attributes{"Policy": "new", "YdbMinActivePartitions": "3"}}, "YdbMaxActivePartitions", "9", 2},
+	} {
+		inBubble(t, func(t *testing.T, s *server) {
+			c, _ := s.gateway(nil)
+			other, _ := s.gateway(nil)
+			s.createWith(c, "q", attributes{"Policy": "old", "YdbMaxActivePartitions": "2"})
+
+			attempts := 0
+			q, err := c.Update(s.ctx(), "q", func(catalog.Queue) (catalog.Edit, error) {
+				attempts++
+				s.set(other, "q", test.attribute, test.value)
+				return test.edit, nil
+			})
+			if err != nil || attempts != test.attempts || q.Attributes["Policy"] != "new" {
+				t.Errorf("%s: Update returned %v and %v after %d attempts, want %d", name, q.Attributes, err, attempts, test.attempts)
+			}
+		})
+	}
+}
+
+func TestVoidRecordIsUndoneAfterItsRequestHasEnded(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		other, _ := s.gateway(nil)
+		s.createWith(c, "q", nil)
+		lastPolicy := s.follow("Policy")
+		lastPeriod := s.follow(unread)
+
+		ctx, cancel := context.WithCancel(s.ctx())
+		defer cancel()
+		_, err := c.Update(ctx, "q", func(q catalog.Queue) (catalog.Edit, error) {
+			if q.Attributes["Policy"] == "" {
+				s.set(other, "q", "Policy", "deny")
+				s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+					if isRecord(p) {
+						cancel()
+					}
+					return topicd.Fault{}
+				})
+			}
+			return onPolicy(attributes{"Policy": "allow", unread: "60"}), nil
+		})
+
+		testcheck.Sleep(time.Second)
+		if !errors.Is(err, catalog.ErrUnavailable) || lastPolicy.Load() != "deny" || lastPeriod.Load() != nil {
+			t.Errorf("Update returned %v; a gateway that applies every set record has the policy %v and the period %v", err, lastPolicy.Load(), lastPeriod.Load())
+		}
+	})
+}
+
+func TestConditionalUpdateSetsTheRetention(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		s.createWith(c, "q", nil)
+
+		q, err := c.Update(s.ctx(), "q", func(catalog.Queue) (catalog.Edit, error) {
+			return onPolicy(attributes{"Policy": "allow", unread: "60"}), nil
+		})
+		if err != nil || q.Attributes["Policy"] != "allow" || q.Attributes[unread] != "60" {
+			t.Errorf("Update returned %v and %v", q.Attributes, err)
+		}
+	})
+}
+
+func TestConditionalUpdateEndsSoonAfterItsDeadline(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		s.createWith(c, "q", nil)
+		defer s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+			if isRecord(p) {
+				f.Delay = time.Minute
+			}
+			return f
+		})()
+
+		ctx, cancel := context.WithTimeout(s.ctx(), time.Second)
+		defer cancel()
+		start := time.Now()
+		_, err := c.Update(ctx, "q", func(catalog.Queue) (catalog.Edit, error) { return onPolicy(attributes{"Policy": "allow"}), nil })
+		if took := time.Since(start); !errors.Is(err, catalog.ErrUnavailable) || took != 6*time.Second {
+			t.Errorf("Update returned %v after %v", err, took)
 		}
 	})
 }

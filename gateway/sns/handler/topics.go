@@ -158,7 +158,7 @@ func (h *Handler) changePolicy(ctx context.Context, c *request.Call, arn string,
 			return nil, err
 		}
 		return map[string]string{sns.AttrPolicy: policy}, nil
-	})
+	}, sns.AttrPolicy)
 	return &api.Nothing{}, err
 }
 

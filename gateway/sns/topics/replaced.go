@@ -37,6 +37,17 @@ func rememberedAttributes() []string {
 	return []string{sns.AttrFilterPolicy, sns.AttrFilterPolicyScope, sns.AttrRaw}
 }
 
+// historyDependsOn returns the attributes on which the history after a change depends. That includes a change to the
+// current values, which would need a history if another one came first.
+func historyDependsOn(set map[string]string) []string {
+	for _, name := range rememberedAttributes() {
+		if _, listed := set[name]; listed {
+			return append(rememberedAttributes(), attrReplaced)
+		}
+	}
+	return nil
+}
+
 // replaced holds former settings of a subscription.
 type replaced struct {
 	// Ends holds, by partition, the offset after the last message that was published under these settings.

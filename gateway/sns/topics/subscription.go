@@ -146,20 +146,21 @@ func (s *Service) UpdateSubscription(ctx context.Context, topic, id string, chan
 	defer stop()
 
 	var undo func() error // set if the subscription gets a dead-letter queue
-	q, err := s.opts.Catalog.Update(ctx, sub.entryName(), func(q catalog.Queue) (map[string]string, error) {
+	q, err := s.opts.Catalog.Update(ctx, sub.entryName(), func(q catalog.Queue) (catalog.Edit, error) {
 		now := subscriptionOf(q)
 		if now.ID != id {
-			return nil, catalog.ErrNotFound // a newer subscription of the same queue has replaced this subscription
+			return catalog.Edit{}, catalog.ErrNotFound // a newer subscription of the same queue has replaced this subscription
 		}
 		set, err := change(now)
 		if err == nil {
 			set, err = s.withHistory(ctx, &q, set, offsets)
 		}
+		edit := catalog.Edit{Set: set, DependsOn: historyDependsOn(set)}
 		if err != nil || s.deadLetterQueue(set) == "" {
-			return set, err
+			return edit, err
 		}
 		undo = func() error { return s.restoreRedrivePolicy(ctx, &q, set[sns.AttrRedrivePolicy]) }
-		return set, cmp.Or(s.checkTargets(ctx, topic, now.Queue, set), s.checkSharedTopics(topic, now.Queue, set))
+		return edit, cmp.Or(s.checkTargets(ctx, topic, now.Queue, set), s.checkSharedTopics(topic, now.Queue, set))
 	})
 	if err == nil && undo != nil {
 		err = s.recheckTargets(ctx, &q, undo)

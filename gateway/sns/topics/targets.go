@@ -107,11 +107,11 @@ func (s *Service) restoreRedrivePolicy(ctx context.Context, before *catalog.Queu
 
 // replaceRedrivePolicy changes a subscription's RedrivePolicy, unless another call has changed it first.
 func (s *Service) replaceRedrivePolicy(ctx context.Context, sub *catalog.Queue, from, to string) (catalog.Queue, error) {
-	return s.opts.Catalog.Update(ctx, sub.Name, func(q catalog.Queue) (map[string]string, error) {
+	return s.opts.Catalog.Update(ctx, sub.Name, func(q catalog.Queue) (catalog.Edit, error) {
 		if q.Incarnation != sub.Incarnation || q.Attributes[sns.AttrRedrivePolicy] != from {
-			return nil, nil
+			return catalog.Edit{}, nil
 		}
-		return map[string]string{sns.AttrRedrivePolicy: to}, nil
+		return catalog.Edit{Set: map[string]string{sns.AttrRedrivePolicy: to}, DependsOn: []string{sns.AttrRedrivePolicy}}, nil
 	})
 }
 

@@ -75,9 +75,13 @@ func (s *Service) Topics(ctx context.Context, after string, limit int) ([]Topic,
 	return list, nil
 }
 
-// UpdateTopic sets the attributes that the callback returns. An empty value removes an attribute.
-func (s *Service) UpdateTopic(ctx context.Context, name string, change func(Topic) (map[string]string, error)) (Topic, error) {
-	q, err := s.opts.Catalog.Update(ctx, entry.Topic(name), func(q catalog.Queue) (map[string]string, error) { return change(topicOf(q)) })
+// UpdateTopic sets the attributes that the callback returns. An empty value removes an attribute. For dependsOn, see
+// catalog.Edit.
+func (s *Service) UpdateTopic(ctx context.Context, name string, change func(Topic) (map[string]string, error), dependsOn ...string) (Topic, error) {
+	q, err := s.opts.Catalog.Update(ctx, entry.Topic(name), func(q catalog.Queue) (catalog.Edit, error) {
+		set, err := change(topicOf(q))
+		return catalog.Edit{Set: set, DependsOn: dependsOn}, err
+	})
 	return topicOf(q), err
 }
 

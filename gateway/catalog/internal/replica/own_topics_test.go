@@ -69,22 +69,3 @@ func TestRememberedTopics(t *testing.T) {
 		}
 	}
 }
-
-func TestSetAfterAnotherIsOutdatedAlsoAfterASnapshot(t *testing.T) {
-	set := func(readAt int64) *Record { return &Record{Op: OpSet, Name: "t", Incarnation: 1, ReadAt: readAt} }
-	first := newState(testNames())
-	first.apply(0, &Record{Op: OpCreate, Name: "t", Incarnation: 1})
-	first.apply(1, set(1))
-
-	snapshot := first.snapshot(2)
-	s := newState(testNames())
-	s.restore(&snapshot)
-	for i, c := range []struct {
-		readAt int64
-		want   Verdict
-	}{{1, Outdated}, {2, Applied}, {0, Applied}, {4, Outdated}} {
-		if o, _ := s.apply(int64(2+i), set(c.readAt)); o.Verdict != c.want {
-			t.Errorf("record %d has the verdict %d, want %d", 2+i, o.Verdict, c.want)
-		}
-	}
-}

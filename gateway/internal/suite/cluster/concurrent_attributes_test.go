@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -114,4 +115,28 @@ func pauseOnce(method, path string, f func()) func(topicd.Passing) topicd.Fault 
 		}
 		return topicd.Fault{}
 	}
+}
+
+func TestBusyGatewayDoesNotStarveAnothersChanges(t *testing.T) {
+	t.Parallel()
+	atTwoGateways(t, func(t *testing.T, a, b *teststack.FleetMember) {
+		const rounds = 100
+		a.CreateQueue("q", nil)
+		testcheck.Sleep(time.Second)
+
+		var done atomic.Bool
+		round := 0
+		concurrently(func() {
+			for ; round < rounds && !done.Load(); round++ {
+				a.Call("SetQueueAttributes", teststack.SetAttributesParams("q", object{"VisibilityTimeout": strconv.Itoa(round)}))
+			}
+		}, func() {
+			defer done.Store(true)
+			b.Call("SetQueueAttributes", teststack.SetAttributesParams("q", object{"MessageRetentionPeriod": "86400", "VisibilityTimeout": "1"}))
+			b.Call("AddPermission", object{"QueueUrl": "q", "Label": "One", "AWSAccountIds": []string{"111111111111"}, "Actions": []string{"SendMessage"}})
+		})
+		if round == rounds {
+			t.Error("the changes had to wait until the other gateway was idle")
+		}
+	})
 }

@@ -1,0 +1,164 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"sqsgate/gateway/catalog/internal/replica"
+	"sqsgate/internal/retry"
+)
+
+// settleGrace is how long an update may continue after its request has ended, to learn whether its record was void and
+// to undo it.
+const settleGrace = 5 * time.Second
+
+// Edit is a change of attributes.
+type Edit struct {
+	// Set holds the new values. An empty value removes an attribute, and an empty map changes nothing.
+	Set map[string]string
+	// DependsOn names the attributes whose current values the edit relies on. Without any, the last writer wins.
+	DependsOn []string
+}
+
+// SetAttributes changes attributes of the queue; an empty value removes an attribute. If the change affects the topic,
+// the topic is altered first, so that settings that the server rejects are not recorded. The exception is a shorter
+// retention, which is applied after the change is recorded. It returns the errors of Get, or ErrRejected.
+func (c *Catalog) SetAttributes(ctx context.Context, name string, set map[string]string) (Queue, error) {
+	return c.Update(ctx, name, func(Queue) (Edit, error) { return Edit{Set: set}, nil })
+}
+
+// Update makes the edit that change returns for the current queue. If another gateway first changes an attribute that
+// the edit depends on, Update calls change again. It returns the errors of SetAttributes or of change.
+func (c *Catalog) Update(ctx context.Context, name string, change func(Queue) (Edit, error)) (Queue, error) {
+	e, err := c.resolver.catchUpAndResolve(ctx, name)
+	if err != nil {
+		return Queue{}, err
+	}
+	unlock, err := c.keys.Lock(ctx, e.Name)
+	if err != nil {
+		return Queue{}, unavailable(err)
+	}
+	defer unlock()
+
+	settling, release := retry.WithGrace(ctx, settleGrace)
+	defer release()
+	if deadline, ok := ctx.Deadline(); ok { // WithGrace ignores it
+		var cancel context.CancelFunc
+		settling, cancel = context.WithDeadline(settling, deadline.Add(settleGrace))
+		defer cancel()
+	}
+
+	u := update{setter: c.setter, name: e.Name, unsettled: map[string]bool{}}
+	q, err := u.run(ctx, settling, change)
+	if len(u.unsettled) == 0 {
+		return q, err
+	}
+	_, undoErr := u.run(settling, settling, u.undo)
+	return q, cmp.Or(err, undoErr)
+}
+
+// errOutdated means that a set record was void, because an attribute that it depends on had changed.
+var errOutdated = errors.New("the attributes were changed concurrently")
+
+// update is the state of one call of Update.
+type update struct {
+	*setter
+	name string
+	// unsettled holds the attributes that only void records have set.
+	unsettled map[string]bool
+}
+
+// run repeats a change until its record is not void. It waits for a conditional record until settling ends.
+func (u *update) run(ctx, settling context.Context, change func(Queue) (Edit, error)) (Queue, error) {
+	for {
+		readAt := u.log.Position()
+		e, ok := u.log.Entry(u.name)
+		if !ok {
+			return Queue{}, fmt.Errorf("setting attributes of queue %s: %w", u.name, ErrNotFound)
+		}
+		edit, err := change(e.Queue)
+		if err != nil || len(edit.Set) == 0 {
+			return e.Queue, err
+		}
+
+		e, err = u.setAttributes(ctx, e, edit, func(ctx context.Context, r replica.Record, dependsOn []string) (replica.Outcome, error) {
+			r.If = replica.NewCondition(e.Attributes, dependsOn, readAt, len(u.unsettled) > 0)
+			if r.If == nil {
+				return u.append(ctx, r)
+			}
+			if err := ctx.Err(); err != nil {
+				return replica.Outcome{}, unavailable(err)
+			}
+			bounded, cancel := context.WithTimeout(settling, alterTime)
+			defer cancel()
+			return u.appendConditional(bounded, r)
+		})
+		if err == nil {
+			return e.Queue, nil
+		}
+		if !errors.Is(err, errOutdated) {
+			return Queue{}, fmt.Errorf("setting attributes of queue %s: %w", u.name, err)
+		}
+	}
+}
+
+// appendConditional writes a set record that may be void. Release 0.19 applies even a void record, and would expire
+// messages by its retention. A retention that is not itself part of the condition thus follows in a record of its own.
+func (u *update) appendConditional(ctx context.Context, r replica.Record) (replica.Outcome, error) {
+	isRetention := func(name string) bool {
+		return (name == attrRetention || name == attrTopicRetention) && r.If.Digests[name] == ""
+	}
+	retention := only(r, isRetention)
+	retention.If = nil
+
+	o, err := u.append(ctx, only(r, func(name string) bool { return !isRetention(name) }))
+	if err != nil || o.Verdict != replica.Applied || len(namesIn(&retention)) == 0 {
+		return o, err
+	}
+	return u.append(ctx, retention)
+}
+
+// append writes a set record, and keeps u.unsettled up to date.
+func (u *update) append(ctx context.Context, r replica.Record) (replica.Outcome, error) {
+	o, err := u.log.Append(ctx, r)
+	if err != nil {
+		return o, err
+	}
+	for _, name := range namesIn(&r) {
+		if o.Verdict == replica.Outdated {
+			u.unsettled[name] = true
+		} else {
+			delete(u.unsettled, name)
+		}
+	}
+	return o, nil
+}
+
+// undo sets the unsettled attributes to their current values. Their topic may have been altered, and gateways of
+// release 0.19 have applied the void records.
+func (u *update) undo(now Queue) (Edit, error) {
+	edit := Edit{Set: map[string]string{}, DependsOn: slices.Sorted(maps.Keys(u.unsettled))}
+	for _, name := range edit.DependsOn {
+		edit.Set[name] = now.Attributes[name]
+	}
+	return edit, nil
+}
+
+// only returns the part of a set record that concerns the matching attributes.
+func only(r replica.Record, match func(name string) bool) replica.Record {
+	r.Set = maps.Clone(r.Set)
+	maps.DeleteFunc(r.Set, func(name, _ string) bool { return !match(name) })
+	r.Remove = slices.DeleteFunc(slices.Clone(r.Remove), func(name string) bool { return !match(name) })
+	r.Scope = r.Set[attrScope]
+	return r
+}
+
+// namesIn returns the attributes that a set record sets or removes.
+func namesIn(r *replica.Record) []string {
+	return slices.AppendSeq(slices.Clone(r.Remove), maps.Keys(r.Set))
+}
