@@ -92,7 +92,7 @@ func TestConcurrentChangesOfATopicPolicyLoseNoStatement(t *testing.T) {
 
 func TestNamedDefaultPeriodDoesNotReplaceAChosenOne(t *testing.T) {
 	t.Parallel()
-	atTwoGateways(t, func(t *testing.T, a, b *teststack.FleetMember) {
+	atTwoGateways(t, func(_ *testing.T, a, b *teststack.FleetMember) {
 		a.CreateYDBTopic("/local/theirs", 1)
 		a.CreateQueue("theirs", nil)
 		testcheck.Sleep(time.Second)
