@@ -37,7 +37,7 @@ func (b *Broker) RecentCounts(ctx context.Context, q *Queue) (consumer.Counts, e
 	}
 
 	began := time.Now()
-	owed := b.AwaitPublications(ctx, q)
+	owed := b.OwedTo(ctx, q)
 	offsets := b.describeForCount(ctx, q)
 	if len(offsets) > 0 {
 		q.described.Store(&describedOffsets{began: began, offsets: offsets})

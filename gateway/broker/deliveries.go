@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -10,8 +11,10 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/broker/forward"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns/topics"
 	"sqsgate/internal/sns/entry"
+	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
 
@@ -24,7 +27,10 @@ const (
 	// Operations other than receives wait up to publicationsTimeout for pending SNS messages to reach the queue. They wait
 	// for at most awaitedTopics SNS topics concurrently.
 	publicationsTimeout = time.Second
-	awaitedTopics       = 8
+	awaitedTopics       = 64
+	// owedTimeout limits the time for finding out what one subscription owes. If that fails, it counts as owedIfUnchecked.
+	owedTimeout     = 2 * time.Second
+	owedIfUnchecked = 1
 	// reportWait limits how long one opReport request waits for SNS deliveries.
 	reportWait = 200 * time.Millisecond
 )
@@ -81,14 +87,30 @@ func (o Owed) AddTo(counts consumer.Counts) consumer.Counts {
 
 // AwaitPublications waits until the SNS messages published through any gateway have reached a queue, so
 // that the caller's next operation finds them. It does not wait for a subscription that is failing, or
-// for longer than publicationsTimeout. It returns what is still to come.
-func (b *Broker) AwaitPublications(ctx context.Context, q *Queue) Owed {
+// for longer than publicationsTimeout.
+func (b *Broker) AwaitPublications(ctx context.Context, q *Queue) {
+	ctx, cancel := context.WithTimeout(ctx, publicationsTimeout)
+	defer cancel()
+	b.awaitTopics(ctx, q, b.unfinishedPublications)
+}
+
+// OwedTo is like AwaitPublications, and returns what is still to come. The result can be 0 only if every subscription
+// has been checked, so it may use half of the caller's time for that.
+func (b *Broker) OwedTo(ctx context.Context, q *Queue) Owed {
+	available := b.opts.RequestTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		available = time.Until(deadline)
+	}
+	ctx, cancel := context.WithTimeout(ctx, available/2)
+	defer cancel()
 	return b.awaitTopics(ctx, q, b.unfinishedPublications)
 }
 
 // awaitOwnPublications waits until the SNS messages recently published through this gateway have
 // reached a queue. It needs no DescribeTopic call.
 func (b *Broker) awaitOwnPublications(ctx context.Context, q *Queue) {
+	ctx, cancel := context.WithTimeout(ctx, publicationsTimeout)
+	defer cancel()
 	b.awaitTopics(ctx, q, func(_ context.Context, source *Queue) ([]forward.Written, error) {
 		return b.published.of(source.asSNSTopic()), nil
 	})
@@ -114,25 +136,29 @@ func lastUncommitted(described []forward.Offsets) (last []forward.Written) {
 	return last
 }
 
-// awaitTopics runs awaitTopic for each subscription of a queue.
+// isUnreadable reports whether an error means that an SNS topic delivers nothing unless an operator acts.
+func isUnreadable(err error) bool {
+	return IsGone(err) || errors.Is(err, catalog.ErrNotFound) || ydb.Denied(err)
+}
+
+// awaitTopics runs awaitTopic for each subscription of a queue. After publicationsTimeout, it only checks the remaining ones.
 func (b *Broker) awaitTopics(ctx context.Context, q *Queue, list listPublications) Owed {
 	subscriptions := b.subscribed.of(b.Catalog, b.DefaultConsumer, q.Name)
-	if len(subscriptions) == 0 {
-		return 0
-	}
-	ctx, cancel := context.WithTimeout(ctx, publicationsTimeout)
-	defer cancel()
+	until := time.Now().Add(publicationsTimeout)
 
 	var owed atomic.Int64
 	var g errgroup.Group
 	g.SetLimit(awaitedTopics)
 	for _, name := range subscriptions {
 		if ctx.Err() != nil {
-			break
+			owed.Add(owedIfUnchecked)
+			continue
 		}
 		g.Go(func() error {
-			left, err := b.awaitTopic(ctx, q, name, list)
-			owed.Add(left)
+			left, err := b.awaitTopic(ctx, q, name, list, until)
+			if !isUnreadable(err) {
+				owed.Add(left)
+			}
 			return err
 		})
 	}
@@ -141,20 +167,24 @@ func (b *Broker) awaitTopics(ctx context.Context, q *Queue, list listPublication
 }
 
 // awaitTopic waits until a subscription of q, given by its name in the catalog, has processed the listed SNS messages of
-// its topic. It returns the last known topics.Report.Owed, even with an error.
-func (b *Broker) awaitTopic(ctx context.Context, q *Queue, name string, list listPublications) (owed int64, err error) {
+// its topic. It does not ask the topic's owner again after the given time. It returns the last known
+// topics.Report.Owed, even with an error.
+func (b *Broker) awaitTopic(ctx context.Context, q *Queue, name string, list listPublications, until time.Time) (owed int64, err error) {
 	topic, queue := entry.Split(name)
 	subscription, ok := b.Topics.CursorOf(topic, queue)
 	if !ok {
 		return 0, nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, owedTimeout)
+	defer cancel()
+
 	source, err := b.LookupTopic(ctx, topic)
 	if err != nil {
-		return 0, err
+		return owedIfUnchecked, err
 	}
 	published, err := list(ctx, source)
 	if err != nil {
-		return 0, err
+		return owedIfUnchecked, err
 	}
 
 	owed = int64(len(published)) // Until the owner responds, each partition may have a message for q.
@@ -166,7 +196,7 @@ func (b *Broker) awaitTopic(ctx context.Context, q *Queue, name string, list lis
 		}
 		b.noteDeliveries(q, &o)
 		owed = o.report.Owed
-		if !o.pending {
+		if !o.pending || !time.Now().Before(until) {
 			break
 		}
 	}

@@ -1,6 +1,8 @@
 package topics_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -110,5 +112,64 @@ func TestCountsReachZeroIfNothingWillArrive(t *testing.T) {
 		testcheck.Elapse(failingAfter)
 		wantOnlyDelayed(s, "failing", "0")
 		wantOnlyDelayed(s, "unreadable", "0")
+	})
+}
+
+// onTopicDescribes applies a fault to each request for the offsets of an SNS topic.
+func onTopicDescribes(s *teststack.Stack, fault topicd.Fault) (undo func()) {
+	return s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+		if p.Direction == topicd.FromClient && strings.HasPrefix(p.Method, "Describe") && strings.HasPrefix(p.Path, teststack.StateRoot+"/sns/") {
+			return fault
+		}
+		return topicd.Fault{}
+	})
+}
+
+func TestCountsCheckEachOfManySubscriptions(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := distantStack(t)
+		s.CreateQueue("q", nil)
+		const topics = 70
+		for i := range topics {
+			name := fmt.Sprintf("t%02d", i)
+			s.CallSNS("CreateTopic", teststack.CreateTopicParams(name)...)
+			s.CallSNS("Subscribe", teststack.SubscribeParams(name, "q", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"kind":["a"]}`)...)
+		}
+		last := fmt.Sprintf("t%02d", topics-1)
+		testcheck.Elapse(time.Second)
+		defer onTopicDescribes(s, topicd.Fault{Delay: 600 * time.Millisecond})() // Reading the offsets takes two requests.
+
+		publishEach(s, last, `{"kind":"b"}`)
+		wantOnlyDelayed(s, "q", "0")
+
+		defer s.Control.ThrottleWrites("/local/q", time.Hour)()
+		publishEach(s, last, `{"kind":"a"}`, `{"kind":"a"}`, `{"kind":"a"}`)
+		wantOnlyDelayed(s, "q", "3")
+	})
+}
+
+func TestUncheckedSubscriptionCountsUnlessItNeedsAnOperator(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := distantStack(t)
+		subscribeNew(s, "t")
+		testcheck.Elapse(time.Second)
+		for _, c := range []struct {
+			fault topicd.Fault
+			want  string
+		}{
+			{topicd.Fault{Status: Ydb.StatusIds_OVERLOADED}, "1"},
+			{topicd.Fault{Drop: true}, "1"},
+			{topicd.Fault{Status: Ydb.StatusIds_UNAUTHORIZED}, "0"},
+			{topicd.Fault{}, "0"},
+		} {
+			undo := onTopicDescribes(s, c.fault)
+			wantOnlyDelayed(s, "t", c.want)
+			undo()
+		}
+
+		s.DropYDBTopic(teststack.StateRoot + "/sns/t")
+		wantOnlyDelayed(s, "t", "0")
 	})
 }
