@@ -42,7 +42,9 @@ func SNSFault(err error, action string) wire.Fault {
 	message := e.Message
 	switch {
 	case errors.Is(err, broker.ErrUndelivered):
-		e.Message = "Messages that were published earlier are still being delivered, so nothing was removed. Try again later."
+		e.Message = "Messages that were published earlier are still being delivered, so nothing was removed. Try again later. " +
+			"If a subscription cannot catch up, first stop the publishers, or give it a filter policy that matches nothing. " +
+			"To discard its messages, delete its queue and its dead-letter queue."
 	case kind == api.QueueDoesNotExist:
 		return sender(sns.NotFound, "Topic does not exist")
 	case kind == api.AccessDenied:

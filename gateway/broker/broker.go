@@ -88,7 +88,6 @@ type Broker struct {
 	throttled       ownerThrottling
 	subscribed      subscriptionIndex
 	subscribing     firstSubscribes
-	drains          timedOutDrains
 	listings        listings
 	stamps          stamper
 	admissions      admissions

@@ -320,24 +320,38 @@ func TestRetriedRemovalLosesNothingOncePublishersStop(t *testing.T) {
 	})
 }
 
-func TestRemovalAfterCatchingUpIsNoRetry(t *testing.T) {
+// keepPublishing publishes a body to the topic t at an interval. stop returns the number of acknowledged messages.
+func keepPublishing(s *teststack.Stack, body string, interval time.Duration) (stop func() int) {
+	ctx, cancel := context.WithCancel(s.T.Context())
+	var publishing sync.WaitGroup
+	acknowledged := 0
+	publishing.Go(func() {
+		for teststack.Sleep(ctx, interval) {
+			request := s.SNSRequest("Publish", "TopicArn", teststack.TopicARNPrefix+"t", "Message", body, "MessageGroupId", "g")
+			if s.DoSNS(request).Outcome() == "200" {
+				acknowledged++
+			}
+		}
+	})
+	return func() int {
+		cancel()
+		publishing.Wait()
+		return acknowledged
+	}
+}
+
+func TestContinuingPublishersDoNotPreventTheRemovalOfAHealthySubscription(t *testing.T) {
 	t.Parallel()
 	forEachRemoval(t, func(t *testing.T, remove removal) {
 		s := distantStack(t)
-		arn, publishLarge := backlogged(s)
-		publishLarge(10)
-		s.WantSNS(remove(s, arn), stillDelivering)
-		testcheck.Elapse(time.Minute)
-
-		publishLarge(15)
-		time.AfterFunc(time.Second, func() { publishLarge(1) })
-		s.WantSNS(remove(s, arn), stillDelivering)
-		retryRemoval(s, remove, arn)
-		s.WantVisible("t", 26)
+		arn := subscribeNew(s, "t")
+		defer keepPublishing(s, "1", latency)()
+		testcheck.Elapse(time.Second)
+		s.WantSNS(remove(s, arn), "200")
 	})
 }
 
-func TestContinuingPublishersDoNotPreventARemoval(t *testing.T) {
+func TestRemovalIsRefusedUntilAFilterLetsTheSubscriptionCatchUp(t *testing.T) {
 	t.Parallel()
 	forEachRemoval(t, func(t *testing.T, remove removal) {
 		f := teststack.NewFleet(t, teststack.FleetOptions{Latency: latency, Log: new(testcheck.Log)}, "a", "b")
@@ -347,20 +361,19 @@ func TestContinuingPublishersDoNotPreventARemoval(t *testing.T) {
 		publishLarge(backlog)
 
 		// These messages come faster than the queue takes them.
-		ctx, stop := context.WithCancel(t.Context())
-		var publishing sync.WaitGroup
-		defer publishing.Wait()
+		body := strings.Repeat("y", 64<<10)
+		stop := keepPublishing(owner.Stack, body, 700*time.Millisecond)
 		defer stop()
-		publishing.Go(func() {
-			for teststack.Sleep(ctx, 700*time.Millisecond) {
-				owner.DoSNS(owner.SNSRequest("Publish", "TopicArn", teststack.TopicARNPrefix+"t", "Message", strings.Repeat("y", 64<<10), "MessageGroupId", "g"))
-			}
-		})
+		for range 4 {
+			other.WantSNS(remove(other.Stack, arn), stillDelivering)
+		}
+		want := backlog + stop()
 
+		other.CallSNS("SetSubscriptionAttributes", "SubscriptionArn", arn, "AttributeName", "FilterPolicy", "AttributeValue", `{"none":["none"]}`)
+		defer keepPublishing(owner.Stack, body, 700*time.Millisecond)()
 		retryRemoval(other.Stack, remove, arn)
-		stop()
-		if got := len(f.StoredBodies("/local/t")); got < backlog {
-			t.Errorf("%d messages have arrived, want the %d that preceded the first call", got, backlog)
+		if got := len(f.StoredBodies("/local/t")); got != want {
+			t.Errorf("%d messages have arrived, want the %d that preceded the filter", got, want)
 		}
 	})
 }
