@@ -15,6 +15,10 @@ import (
 // backlog behind it keeps the disk full. The embedded server therefore lends a part of its reserve to dead letters. Any
 // other message returns to its queue, where workers can process it. If writes still fail, the moves are stalled, which lets
 // a purge, expiry and an operator remove their messages.
+//
+// A dead letter frees no space while an older message stays, so such dead letters could use up the reserve. The last part of
+// it is therefore kept for the partition's oldest message. Moves are written in the order of their numbers, so the dead letters
+// that wait ahead of that message return to their queue.
 
 const (
 	// reserveBatchBytes replaces moveBatchBytes while the reserve is used. The source frees space only after a whole batch
@@ -33,6 +37,10 @@ type refusals struct {
 	diskFull error
 	at       time.Time // when diskFull was received
 	upto     uint64    // the last move that was queued then
+	scarce   bool      // that refusal was of a write into the reserve
+
+	part   ydb.Reserve // what the open write sessions may use; "" = nothing
+	yields bool        // the current batch must make way for a later move, which the commit offset waits for
 
 	since   time.Time // of the first failure since a message was last written; zero if there was none
 	stalled bool
@@ -52,6 +60,7 @@ func (m *mover) noteFailure(err error) {
 	reserveRefused := false
 	if response, ok := errors.AsType[*ydb.Error](err); ok && ydb.DiskFull(response) {
 		reserveRefused = r.diskFull != nil
+		r.scarce = reserveRefused
 		r.diskFull = response
 		r.at = time.Now()
 		r.upto = last.sequence
@@ -82,30 +91,90 @@ func (m *mover) queueEnds() (first, last move) {
 	return m.queue[0], m.queue[len(m.queue)-1]
 }
 
-// nextAttempt returns the context for writing the next batch, and the limit on the batch's size.
-func (m *mover) nextAttempt(ctx context.Context) (_ context.Context, maxBytes int64) {
+// batchLimit returns the limit on the size of the next batch. It also ends the use of the reserve when that is due.
+func (m *mover) batchLimit() (maxBytes int64) {
 	r := &m.refusals
 	if r.diskFull == nil {
-		return ctx, moveBatchBytes
+		return moveBatchBytes
 	}
 
 	// A new move of an operator or a task gets an ordinary write, because space may have been freed.
 	first, _ := m.queueEnds()
 	if time.Since(r.at) < reservePeriod && (first.deadLetter || first.sequence <= r.upto) {
-		return ydb.WithReserve(ctx), reserveBatchBytes
+		return reserveBatchBytes
 	}
 	r.diskFull = nil
-	m.sink.close() // A session keeps its right to the reserve.
-	return ctx, moveBatchBytes
+	r.scarce = false
+	return moveBatchBytes
 }
 
-// refused takes the moves out of a plan that must not use the reserve, which are all but the dead letters. It returns
-// those whose messages the target does not have, so that they can return to the source queue.
+// borrow decides how the next batch uses the reserve. It returns the context for the write, and the leading moves that the
+// decision holds for.
+func (m *mover) borrow(ctx context.Context, batch []move) (context.Context, []move) {
+	r := &m.refusals
+	r.yields = false
+	if r.diskFull == nil {
+		return m.withReserve(ctx, ""), batch
+	}
+	if !r.scarce || batch[0].abandoned {
+		return m.withReserve(ctx, ydb.ReserveShared), batch
+	}
+
+	oldest, blocked := m.blockedCommit(ctx)
+	if !blocked {
+		return m.withReserve(ctx, ydb.ReserveShared), batch
+	}
+	at := slices.IndexFunc(batch, func(v move) bool { return v.offset == oldest && !v.abandoned })
+	if at == 0 {
+		// A larger batch could be stored in part, which would take space and free none.
+		return m.withReserve(ctx, ydb.ReserveUrgent), batch[:1]
+	}
+	if at > 0 {
+		batch = batch[:at]
+	}
+	r.yields = true
+	return m.withReserve(ctx, ydb.ReserveShared), batch
+}
+
+// withReserve returns a context for write sessions that may use a part of the reserve, or none if part is "".
+func (m *mover) withReserve(ctx context.Context, part ydb.Reserve) context.Context {
+	if part != m.refusals.part {
+		m.refusals.part = part
+		m.sink.close() // A session keeps the right with which it was opened.
+	}
+	if part == "" {
+		return ctx
+	}
+	return ydb.WithReserve(ctx, part)
+}
+
+// blockedCommit returns the offset of the partition's oldest unfinished message, and whether only a move keeps the partition
+// from freeing it. After a split, a child partition frees nothing before its ancestors are committed.
+func (m *mover) blockedCommit(ctx context.Context) (oldest int64, blocked bool) {
+	if len(m.partitions.unfinishedAncestors(m.partition)) > 0 {
+		return 0, false
+	}
+
+	var offset int64
+	var awaitsMove bool
+	asked := &inspection{done: make(chan struct{}), ask: func(pl *partitionLoop) {
+		offset = pl.machine.CommitOffset()
+		awaitsMove = pl.machine.CommitAwaitsMove()
+	}}
+	m.post(asked)
+	if !asked.wait(ctx) {
+		return 0, false
+	}
+	return offset, awaitsMove
+}
+
+// refused takes the moves out of a plan that must not use the reserve, which are all but the dead letters, or all if the
+// batch yields. It returns those whose messages the target does not have, so that they can return to the source queue.
 func (m *queueSink) refused(ctx context.Context, batch []move, p *movePlan) ([]move, error) {
 	if m.refusals.diskFull == nil || batch[0].sequence < firstLaneMove {
 		return nil, nil
 	}
-	staying := sequencesOf(slices.DeleteFunc(slices.Clone(batch), func(v move) bool { return v.deadLetter }))
+	staying := sequencesOf(slices.DeleteFunc(slices.Clone(batch), func(v move) bool { return v.deadLetter && !m.refusals.yields }))
 
 	unwritten := make(map[uint64]bool)
 	for _, topic := range p.topics {

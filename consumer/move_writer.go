@@ -111,14 +111,15 @@ func (m *mover) awaitRecord(ctx context.Context, sequence uint64) bool {
 func (m *mover) run(ctx context.Context) {
 	retries := retry.Loop{Log: m.log, Message: "failed to move messages; retrying"}
 	for {
-		attempt, maxBytes := m.nextAttempt(ctx)
-		batch, size := m.next(maxBytes)
+		batch, size := m.next(m.batchLimit())
 		if len(batch) == 0 {
 			if !m.awaitMoves(ctx) && m.idle() {
 				return
 			}
 			continue
 		}
+
+		attempt, batch := m.borrow(ctx, batch)
 
 		// The batch stays in the queue until it is finished, so a retry uses the same sequence numbers.
 		done, rejected, err := m.move(attempt, batch, size)

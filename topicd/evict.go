@@ -13,7 +13,8 @@ import (
 const (
 	// rereadWindow is how long the finished messages of some topics must stay; see topic.reread.
 	rereadWindow = dedupWindow + 10*time.Second
-	// minEvictBytes is the least amount of finished messages whose removal is worth a flush and a compaction.
+	// minEvictBytes is the least amount of finished messages whose removal is worth a flush and a compaction, unless
+	// a dead letter waits for their space.
 	minEvictBytes = 1 << 20
 	// evictLogInterval is the minimum time between two log lines about evictions.
 	evictLogInterval = 10 * time.Minute
@@ -103,8 +104,11 @@ func (s *Server) finishedRuns() (runs []finishedRun, bytes int64, err error) {
 // assuming that each partition was written at a steady rate. The store calls it while disk space is short.
 func (s *Server) evict(want int64) error {
 	runs, total, err := s.finishedRuns()
-	if err != nil || total < minEvictBytes {
+	if err != nil {
 		return err
+	}
+	if starved := s.store.TakeStarved(); total == 0 || (total < minEvictBytes && !starved) {
+		return nil
 	}
 	horizon := int64(sort.Search(math.MaxInt>>1, func(ms int) bool {
 		var bytes float64

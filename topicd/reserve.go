@@ -12,19 +12,26 @@ import (
 // reported a full disk. Their queue can free no space until they are stored. YDB has no such header.
 const reserveHeader = "x-sqsgate-reserve"
 
-// grantsReserve reports whether a write session may use a part of the reserve. A server without Options.State keeps no
-// reserve for a gateway.
-func (s *Server) grantsReserve(ctx context.Context) bool {
-	return s.opts.State != "" && len(metadata.ValueFromIncomingContext(ctx, reserveHeader)) > 0
+// loans maps the values of reserveHeader to their meaning.
+var loans = map[string]store.Loan{"shared": store.LoanShared, "urgent": store.LoanUrgent}
+
+// loanFor returns the part of the reserve that a write session may use. A server without Options.State keeps no reserve
+// for a gateway.
+func (s *Server) loanFor(ctx context.Context) store.Loan {
+	values := metadata.ValueFromIncomingContext(ctx, reserveHeader)
+	if s.opts.State == "" || len(values) == 0 {
+		return store.LoanNone
+	}
+	return loans[values[0]]
 }
 
 // room returns the free disk space that the session and its writes need.
 func (s *writeSession) room() store.Room {
-	if s.borrows {
+	if s.loan != store.LoanNone {
 		return store.RoomReserve
 	}
 	return s.topic.room()
 }
 
-// Borrows implements store.Borrower.
-func (o *writeOp) Borrows() bool { return o.s.borrows }
+// Loan implements store.Borrower.
+func (o *writeOp) Loan() store.Loan { return o.s.loan }

@@ -139,7 +139,7 @@ func (s *Server) initWrite(ctx context.Context, first *writeFromClient) (*writeS
 	}
 	session := newWriteSession(t, s.sessionID(""))
 	session.producer = init.GetProducerId()
-	session.borrows = s.grantsReserve(ctx)
+	session.loan = s.loanFor(ctx)
 	if n := len(session.producer); n > maxProducerBytes {
 		return nil, badRequest("producer_id is limited to %d bytes, got %d", maxProducerBytes, n)
 	}

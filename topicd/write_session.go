@@ -50,8 +50,8 @@ type writeSession struct {
 	meta      []store.Item
 	metaBytes int // size of meta
 	flow      *ingress.Gate
-	direct    direct // nil: the client is in another process
-	borrows   bool   // its writes may use a part of the reserve; see reserveHeader
+	direct    direct     // nil: the client is in another process
+	loan      store.Loan // the part of the reserve that its writes may use; see reserveHeader
 
 	ending chan struct{} // closed by end
 	wake   chan struct{} // holds a token when the outbox may have responses

@@ -18,6 +18,17 @@ func (m *Machine) moveStalled(n uint32, s status) bool {
 	return s == moving && uint64(m.nodes.nodes[n].at) <= m.moves.stall.upto
 }
 
+// CommitAwaitsMove reports whether the oldest unfinished message can leave only after a move has ended: its own, or one of
+// its FIFO group.
+func (m *Machine) CommitAwaitsMove() bool {
+	ref := m.window.find(m.CommitOffset())
+	if ref == 0 {
+		return false
+	}
+	r := m.window.at(ref)
+	return r.status() == moving || (m.cfg.FIFO && m.groups.all[r.group].moves > 0)
+}
+
 // dropObsoleteMoves ends the stalled moves of purged and expired messages.
 func (m *Machine) dropObsoleteMoves() {
 	s := &m.moves

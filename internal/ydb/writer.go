@@ -92,9 +92,20 @@ func ReceiveWrite(stream Ydb_Topic_V1.TopicService_StreamWriteClient) (*Ydb_Topi
 
 const reserveHeader = "x-sqsgate-reserve"
 
+// Reserve selects how much of the embedded topic server's spare disk space a write session may use. The values are sent to
+// the server.
+type Reserve string
+
+const (
+	// ReserveShared is for writes that may free their space only much later. They leave room for those of ReserveUrgent.
+	ReserveShared Reserve = "shared"
+	// ReserveUrgent is for writes that free their space at once.
+	ReserveUrgent Reserve = "urgent"
+)
+
 // WithReserve returns a context whose new write sessions may use a bounded part of the disk space that the embedded topic
 // server keeps free. Use it only after [DiskFull], and only for writes that let the server remove as much as they add.
 // Such a session must have one request in flight at a time, because a small request can succeed after a large one has failed.
-func WithReserve(ctx context.Context) context.Context {
-	return metadata.AppendToOutgoingContext(ctx, reserveHeader, "1")
+func WithReserve(ctx context.Context, part Reserve) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, reserveHeader, string(part))
 }

@@ -10,16 +10,17 @@ import (
 // loanOp borrows some bytes, and writes nothing.
 type loanOp struct {
 	size int
+	loan Loan
 	done chan error
 }
 
 func (o *loanOp) Size() int      { return o.size }
 func (*loanOp) Room() Room       { return RoomReserve }
-func (*loanOp) Borrows() bool    { return true }
+func (o *loanOp) Loan() Loan     { return o.loan }
 func (*loanOp) Apply(*Batch)     {}
 func (o *loanOp) Done(err error) { o.done <- err }
 
-// A loan, with its copy in the log, ends halfway between the two thresholds.
+// A loan, with its copy in the log, ends halfway between the two thresholds, or after a quarter if it is shared.
 func TestLoansLeaveRoomForSmallWrites(t *testing.T) {
 	const mib = 1 << 20
 	fs := &usageFS{FS: vfs.NewMem()}
@@ -30,17 +31,21 @@ func TestLoansLeaveRoomForSmallWrites(t *testing.T) {
 	for _, step := range []struct {
 		free     uint64
 		size     int
+		loan     Loan
 		accepted bool
 	}{
-		{128 * mib, 60 * mib, true}, // Any message is accepted until the disk is full.
-		{127 * mib, 15 * mib, true},
-		{127 * mib, 16 * mib, false},
-		{99 * mib, mib, true},
-		{97 * mib, mib, false},
-		{95 * mib, 1, false},
+		{128 * mib, 60 * mib, LoanShared, true}, // Any message is accepted until the disk is full.
+		{127 * mib, 7 * mib, LoanShared, true},
+		{127 * mib, 8 * mib, LoanShared, false},
+		{127 * mib, 15 * mib, LoanUrgent, true},
+		{127 * mib, 16 * mib, LoanUrgent, false},
+		{111 * mib, 1, LoanShared, false},
+		{99 * mib, mib, LoanUrgent, true},
+		{97 * mib, mib, LoanUrgent, false},
+		{95 * mib, 1, LoanUrgent, false},
 	} {
 		fs.avail.Store(step.free)
-		op := &loanOp{size: step.size, done: make(chan error, 1)}
+		op := &loanOp{size: step.size, loan: step.loan, done: make(chan error, 1)}
 		if err := s.Submit(t.Context(), op); err != nil {
 			t.Fatal(err)
 		}

@@ -40,6 +40,7 @@ type Store struct {
 	freed       int64     // bytes deleted since the last flush of deletions; committer only
 	reclaimAt   time.Time // start of the last reclaim; committer only
 	reclaiming  atomic.Bool
+	starved     atomic.Bool  // see TakeStarved
 	unflushed   atomic.Int64 // approximate bytes in the memtables
 
 	relieved   atomic.Bool   // RelieveWith was called

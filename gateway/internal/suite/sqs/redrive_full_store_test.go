@@ -13,11 +13,13 @@ import (
 	"sqsgate/topicd"
 )
 
-// smallStore describes a stack with the smallest store in memory.
+// smallStore describes a stack with the smallest store in memory. Like the embedded server, it can free every finished message.
 func smallStore() teststack.Options {
 	return teststack.Options{Log: new(testcheck.Log), Server: func(o *topicd.Options) {
 		o.MemoryBytes = config.MinInMemoryBytes
 		o.State = teststack.StateRoot
+		o.EmptyPartitions = true
+		o.BlobBytes = 1
 	}}
 }
 
