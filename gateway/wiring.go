@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"sqsgate/gateway/auth"
@@ -55,8 +56,10 @@ func (s *Server) createComponents() (err error) {
 
 func (s *Server) brokerOptions() broker.Options {
 	o := &s.opts
+	catalogOptions := o.Catalog
+	catalogOptions.Admitting = s.beforeServing
 	return broker.Options{
-		Conn: o.Conn, Join: o.Join, Catalog: o.Catalog, Pool: o.Pool, Consumer: o.Consumer,
+		Conn: o.Conn, Join: o.Join, Catalog: catalogOptions, Pool: o.Pool, Consumer: o.Consumer,
 		Region: o.Region, Account: o.Account, PublicURL: o.PublicURL, Encodings: o.Encodings, DecodeBodies: o.DecodeBodies,
 		RequestTimeout: o.RequestTimeout, PurgeCooldown: o.PurgeCooldown, DeleteCooldown: o.DeleteCooldown,
 		DeliveryBytes: o.DeliveryBytes, NoDeliveries: o.NoDeliveries,
@@ -69,6 +72,19 @@ func (s *Server) brokerOptions() broker.Options {
 		BeforeOpening:  func(ctx context.Context, q *catalog.Queue) (bool, error) { return s.declarer.ApplyFirstPeriod(ctx, q) },
 		DeniedPeriod:   func(q *catalog.Queue) time.Duration { return s.declarer.DeniedPeriod(q) },
 	}
+}
+
+// beforeServing runs once the catalog's log has been read, and before any queue is served.
+func (s *Server) beforeServing(ctx context.Context) error {
+	if admitting := s.opts.Catalog.Admitting; admitting != nil {
+		if err := admitting(ctx); err != nil {
+			return err
+		}
+	}
+	if err := s.catalog.RecordEnforcement(s.guard.Policies.Enforcement()); err != nil {
+		s.opts.Logger.Warn("the mode of policies is not recorded, so the next start may see the former one", slog.Any("error", err))
+	}
+	return nil
 }
 
 func (s *Server) accessOptions() auth.Options {

@@ -149,8 +149,8 @@ func (g *Guard) Delivery(topicARN string, q *catalog.Queue) fanout.Access {
 	}
 
 	queue := q.Name
-	deniedAt := func(t time.Time) bool { return !g.decideDelivery(topicARN, q, t).allowed }
-	return fanout.Access{Enforced: true, Denial: errors.New(v.reason), DeniedAt: deniedAt, Report: func() {
+	deniedAt, since := g.denialHistory(topicARN, q)
+	return fanout.Access{Enforced: true, Denial: errors.New(v.reason), DeniedAt: deniedAt, StoredSince: since, Report: func() {
 		if g.report("delivery", v) {
 			g.opts.Audit.Record(audit.Event{Action: "SendMessage", Outcome: audit.Denied, Resource: queue, Principal: topicARN, Policy: v.reason})
 		}
@@ -162,10 +162,15 @@ func (g *Guard) decideDelivery(topicARN string, q *catalog.Queue, at time.Time) 
 	if g.opts.Policies == ModeDeny {
 		covered = coversAll
 	}
-	return g.decide(&policy.Request{
+	return g.decide(g.deliveryAt(topicARN, at), q, covered, oneResource)
+}
+
+// deliveryAt returns the request with which an SNS topic delivers a message.
+func (g *Guard) deliveryAt(topicARN string, at time.Time) *policy.Request {
+	return &policy.Request{
 		Action: "sqs:SendMessage", Service: "sns.amazonaws.com", SourceARN: topicARN,
 		Account: g.opts.Account, Region: g.opts.Region, Time: at, Secure: true,
-	}, q, covered, oneResource)
+	}
 }
 
 // report counts a decision that a policy has changed. It logs a denial, unless that was logged recently.

@@ -1,9 +1,11 @@
 package declare
 
 import (
+	"context"
 	"strings"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/apierr"
 	"sqsgate/gateway/auth"
 )
 
@@ -45,4 +47,32 @@ func (s *Declarer) changesPolicy(name string) bool {
 	_, replaces := d.changes(stored.Attributes)[api.AttrPolicy]
 	retags := stored.Attributes[api.AttrPolicy] != "" && len(api.Changed(d.Tags, stored.Tags)) > 0
 	return replaces || retags
+}
+
+// replacePolicies sets the pending policies and tags of the existing queues, so that their deliveries do not wait for the
+// creation of other queues. It leaves each failure to declareQueue, which makes the same change and reports it.
+func (r *attempt) replacePolicies(ctx context.Context, all []Queue) {
+	for i := range all {
+		if err := r.replacePolicy(ctx, &all[i]); err != nil && apierr.IsTransient(err) {
+			return // The others would each wait for the same outage.
+		}
+	}
+}
+
+func (r *attempt) replacePolicy(ctx context.Context, d *Queue) error {
+	name := r.opts.Policies.CanonicalName(d.Name)
+	stored := r.storedEntry(name)
+	if stored.Name == "" || !r.changesPolicy(name) {
+		return nil
+	}
+
+	p := &updatePlan{stored: stored}
+	if policy, replaces := d.changes(stored.Attributes)[api.AttrPolicy]; replaces {
+		if err := r.opts.Policies.Check(api.Service, d.Name, policy); err != nil {
+			return err
+		}
+		p.steps = []map[string]string{{api.AttrPolicy: policy}}
+	}
+	p.addTags(d.Tags)
+	return r.apply(ctx, p, r.queueSetter(d.Name))
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // policyChanges remembers when this gateway last saw a change that may have begun to deny deliveries to a queue. Its own
-// start counts as such a change, because the mode of policies may have been different before.
+// start counts as such a change. What held before that is known only from fanout.Access.StoredSince.
 type policyChanges struct {
 	started time.Time
 
@@ -30,6 +30,7 @@ type policyChange struct {
 	tags   map[string]string
 	serial int64
 	at     time.Time
+	isNews bool // the change was made while this gateway ran
 }
 
 func newPolicyChanges() *policyChanges {
@@ -42,7 +43,8 @@ func (c *policyChange) precedes(q *catalog.Queue) bool {
 	return policy != c.policy || (policy != "" && !maps.Equal(q.Tags, c.tags))
 }
 
-func (p *policyChanges) noteQueue(q *catalog.Queue, deleted bool) {
+// noteQueue records a change of a queue. isNews is false while the catalog's earlier records are read.
+func (p *policyChanges) noteQueue(q *catalog.Queue, deleted, isNews bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch last := p.queues[q.Name]; {
@@ -50,7 +52,7 @@ func (p *policyChanges) noteQueue(q *catalog.Queue, deleted bool) {
 		delete(p.queues, q.Name)
 	case last.precedes(q):
 		p.serial++
-		p.queues[q.Name] = policyChange{policy: q.Attributes[api.AttrPolicy], tags: q.Tags, serial: p.serial, at: time.Now()}
+		p.queues[q.Name] = policyChange{policy: q.Attributes[api.AttrPolicy], tags: q.Tags, serial: p.serial, at: time.Now(), isNews: isNews}
 	}
 }
 
@@ -69,9 +71,9 @@ func (p *policyChanges) noteSubscription(incarnation uint64, deleted, isNews boo
 	}
 }
 
-// latest returns the time of the last change that concerns the given queues. It returns the zero time if there has been
+// latest returns the last change that concerns the given queues. It returns the zero value if there has been
 // none since a subscription was created.
-func (p *policyChanges) latest(subscription uint64, queues ...*catalog.Queue) time.Time {
+func (p *policyChanges) latest(subscription uint64, queues ...*catalog.Queue) policyChange {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -79,7 +81,7 @@ func (p *policyChanges) latest(subscription uint64, queues ...*catalog.Queue) ti
 	for _, q := range queues {
 		change := p.queues[q.Name]
 		if change.precedes(q) { // The catalog shows a change before it reports it.
-			return time.Now()
+			return policyChange{at: time.Now(), isNews: true}
 		}
 		if change.serial > latest.serial {
 			latest = change
@@ -87,7 +89,7 @@ func (p *policyChanges) latest(subscription uint64, queues ...*catalog.Queue) ti
 	}
 
 	if created, known := p.subscribed[subscription]; known && created >= latest.serial {
-		return time.Time{}
+		return policyChange{}
 	}
-	return latest.at
+	return latest
 }

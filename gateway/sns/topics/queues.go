@@ -105,7 +105,11 @@ func (c *queues) find(ctx context.Context, name string) (*fanout.Target, error) 
 	}
 	if target.Denial != nil {
 		onPath, _ := c.catalog.Cached(pathOf(q.Name)) // Its policy can deny the delivery too.
-		target.PolicyChanged = c.policies.latest(c.subscription, &q, &onPath)
+		change := c.policies.latest(c.subscription, &q, &onPath)
+		target.PolicyChanged = change.at
+		if change.isNews { // The stored time is when the change was requested, and a slow write takes effect later.
+			target.StoredSince = time.Time{}
+		}
 	}
 	return target, nil
 }

@@ -106,7 +106,9 @@ func New(o Options) *Service {
 }
 
 // QueueChanged is called by the goroutine that follows the catalog's log, for every change of a queue.
-func (s *Service) QueueChanged(q *catalog.Queue, deleted bool) { s.policies.noteQueue(q, deleted) }
+func (s *Service) QueueChanged(q *catalog.Queue, deleted bool) {
+	s.policies.noteQueue(q, deleted, s.opts.Catalog.Ready() == nil)
+}
 
 // Changed is catalog.Options.OnSNSChange. It is called by the goroutine that follows the catalog's log, for
 // every change of an SNS topic or subscription.

@@ -36,7 +36,7 @@ func (a *assembly) add(l logged) (snapshot *Record, rest []logged) {
 	}
 	whole := a.snapshots[r.Snapshot]
 	if whole == nil || r.Part == 0 {
-		whole = &Record{Op: OpSnapshot, Upto: r.Upto, Deployment: r.Deployment, ARNSettings: r.ARNSettings, Protocol: r.Protocol}
+		whole = &Record{Op: OpSnapshot, Upto: r.Upto, Deployment: r.Deployment, ARNSettings: r.ARNSettings, Enforcement: r.Enforcement, Protocol: r.Protocol}
 		a.snapshots[r.Snapshot] = whole
 	}
 	if r.Part != whole.Part || r.Upto != whole.Upto {

@@ -57,6 +57,14 @@ func (a ARNSettings) CompletedBy(other ARNSettings) ARNSettings {
 	return a
 }
 
+// Enforcement tells a starting gateway since when policies have been enforced as they are now.
+type Enforcement struct {
+	// Settings is opaque. It is "" if nothing is recorded.
+	Settings string `json:"settings"`
+	// Since is when the server stored the record that changed Settings, in epoch milliseconds.
+	Since int64 `json:"since,omitempty"`
+}
+
 // Deployment returns the settings that the log records.
 func (n Names) Deployment() Deployment {
 	return Deployment{QueueRoot: n.Relative(n.Root), Consumer: n.Consumer}
@@ -84,9 +92,13 @@ func (n Names) nameOf(q *Queue) (string, bool) {
 }
 
 // deploy applies a record that sets the queue root and default consumer. The first such record wins. A later one takes
-// effect only if its Replaces field matches the current settings. The record's ARNSettings take effect in any case.
+// effect only if its Replaces field matches the current settings. Its ARNSettings and Enforcement apply in any case.
 func (s *state) deploy(r *Record) (Outcome, []Change) {
 	s.arns = cmp.Or(r.ARNSettings, s.arns)
+	if settings := r.Enforcement.Settings; settings != "" && settings != s.enforcement.Settings {
+		s.enforcement = Enforcement{Settings: settings, Since: r.written}
+	}
+
 	to := s.names.With(*r.Deployment)
 	switch {
 	case s.deployment == nil:
@@ -104,7 +116,7 @@ func (s *state) deploy(r *Record) (Outcome, []Change) {
 		return Outcome{Verdict: Applied}, nil
 	}
 	// Only the queue names change. Every queue keeps its topic, its consumer and the state of its messages.
-	renamed := Record{Deployment: r.Deployment, ARNSettings: s.arns, Protocol: s.level, OwnTopics: s.storedOwnTopics()}
+	renamed := Record{Deployment: r.Deployment, ARNSettings: s.arns, Enforcement: s.enforcement, Protocol: s.level, OwnTopics: s.storedOwnTopics()}
 	add := func(list *[]storedQueue, f Orphan) {
 		if name, ok := to.nameOf(&f.Queue); ok {
 			q := stored(f.Entry)

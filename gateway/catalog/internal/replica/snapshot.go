@@ -132,6 +132,7 @@ func (l *Log) appendPart(ctx context.Context, r *Record) error {
 
 func split(whole *Record, id string) []Record {
 	empty := Record{Op: OpSnapshot, Upto: whole.Upto, Snapshot: id, Deployment: whole.Deployment, ARNSettings: whole.ARNSettings, Protocol: whole.Protocol}
+	empty.Enforcement = whole.Enforcement
 	parts := []Record{empty}
 	last := 0
 	size := 0

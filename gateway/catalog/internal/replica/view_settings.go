@@ -14,6 +14,13 @@ func (v *View) ARNSettings() ARNSettings {
 	return v.state.arns
 }
 
+// Enforcement returns what RecordEnforcement has stored last, or the zero value.
+func (v *View) Enforcement() Enforcement {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	return v.state.enforcement
+}
+
 // Renames reports whether this gateway's queue root or default consumer differs from the recorded one. That is possible only
 // before the log is admitted.
 func (v *View) Renames() bool {

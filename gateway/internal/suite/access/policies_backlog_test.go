@@ -6,7 +6,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsgate/codec"
 	"sqsgate/gateway"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/declare"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
@@ -194,4 +196,134 @@ func TestDeliveriesWaitForADeclaredPolicy(t *testing.T) {
 			s.WantDeliveries("t", "closed@audit", 1, 0, 0, 0)
 		})
 	}
+}
+
+// startRecording starts a gateway that records its settings, as the server program does.
+func startRecording(t *testing.T, server *testserver.Server, mode string) *teststack.Stack {
+	t.Helper()
+	return teststack.New(t, teststack.Options{
+		SharedServer: server, Log: new(testcheck.Log),
+		Gateway: func(o *gateway.Options) { o.Policies = mode },
+		Catalog: func(o *catalog.Options) { o.RecordSettings, o.SnapshotAfter = true, 1 },
+	})
+}
+
+func TestRestartKeepsOnlyTheMessagesThatMayPrecedeADenial(t *testing.T) {
+	t.Parallel()
+	byTag := teststack.Statement("Deny", teststack.SNSPrincipal, "sqs:SendMessage", `"Condition":{"Null":{"aws:ResourceTag/open":"true"}}`)
+	for name, c := range map[string]struct {
+		formerMode, deny string
+		denyFollows      bool
+		want             []string
+	}{
+		"same mode":    {formerMode: "enforce", deny: denyDeliveries()},
+		"another mode": {formerMode: "off", deny: denyDeliveries(), want: []string{"before"}},
+		"later policy": {formerMode: "enforce", deny: denyDeliveries(), denyFollows: true, want: []string{"before"}},
+		"tested tags":  {formerMode: "enforce", deny: byTag, want: []string{"before"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := testserver.Start(t, topicd.Options{})
+				testcheck.Must(t, startRecording(t, server, "enforce").Consumer.Close(t.Context()))
+				testcheck.Elapse(time.Minute)
+
+				s := startRecording(t, server, c.formerMode)
+				s.StoreQueue("q", c.deny)
+				topic := s.CreateSNSTopic("t", nil)
+				s.SubscribeRaw(topic, "q")
+				restore := s.RejectWriteSessions("q")
+				if c.denyFollows {
+					s.StoreQueue("q", allowDeliveries())
+				}
+				testcheck.Elapse(5 * time.Second)
+				s.Publish(topic, "before")
+				testcheck.Elapse(5 * time.Second)
+				if c.denyFollows {
+					s.StoreQueue("q", c.deny)
+				}
+				testcheck.Must(t, s.Consumer.Close(t.Context()))
+				restore()
+
+				s = startRecording(t, server, "enforce")
+				testcheck.Elapse(3 * time.Second)
+				s.Publish(topic, "after")
+				testcheck.Elapse(time.Minute)
+				s.StoreQueue("q", allowDeliveries())
+				testcheck.Elapse(2 * time.Second)
+				s.WantDrained("q", c.want...)
+			})
+		})
+	}
+}
+
+func TestDenialHoldsBehindAWaitingMessage(t *testing.T) {
+	t.Parallel()
+	for _, queue := range []string{"q", "q@billing"} {
+		inEnforcingModes(t, func(_ *testing.T, s *teststack.Stack, _ string) {
+			s.StoreQueue("q", allowDeliveries())
+			s.StoreQueue(queue, allowDeliveries())
+			restore := publishBacklog(s, queue)
+			topic := s.CreateSNSTopic("t", nil)
+			s.StoreQueue("q", denyDeliveries())
+			testcheck.Elapse(afterAttempt)
+			restore()
+
+			s.Publish(topic, "denied")
+			testcheck.Elapse(10 * time.Second)
+			s.StoreQueue("q", allowDeliveries(), denyDeliveries()) // The denial goes on under another policy.
+			testcheck.Elapse(5 * time.Second)
+			s.Publish(topic, "denied too")
+			testcheck.Elapse(10 * time.Second)
+			s.Publish(topic, "young")
+			testcheck.Elapse(15 * time.Second)
+
+			s.StoreQueue("q", allowDeliveries())
+			testcheck.Elapse(2 * time.Second)
+			s.WantDeliveries("t", queue, 4, 0, 0, 2)
+		})
+	}
+}
+
+func TestRejectedMessageOutlastsALaterDenialOfTheDeadLetterQueue(t *testing.T) {
+	t.Parallel()
+	inEnforcingModes(t, func(_ *testing.T, s *teststack.Stack, _ string) {
+		s.StoreQueue("q", allowDeliveries())
+		s.StoreQueue("dead", allowDeliveries())
+		restore := publishBacklog(s, "q", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
+		tooMany := codec.Message{Body: []byte("rejected")}
+		for i := range 11 {
+			tooMany.Attributes = append(tooMany.Attributes, codec.Attribute{Name: fmt.Sprint("a", i), DataType: "String", Value: []byte("v")})
+		}
+		s.PublishMessages(s.CreateSNSTopic("t", nil), tooMany)
+		s.StoreQueue("dead", denyDeliveries())
+		restore()
+		testcheck.Elapse(10 * time.Minute)
+		wantWaiting(s, "q", 1)
+
+		s.StoreQueue("dead", allowDeliveries())
+		testcheck.Elapse(2 * time.Second)
+		s.WantDeliveries("t", "q", 3, 0, 1, 0)
+	})
+}
+
+func TestDeclaredPolicyDoesNotWaitForNewQueues(t *testing.T) {
+	t.Parallel()
+	queues := []declare.Queue{
+		{Name: "new"},
+		{Name: "q", Attributes: teststack.Attributes{"Policy": teststack.Policy(allowDeliveries())}},
+	}
+	opts := teststack.WithPolicies(t, "enforce", func(o *gateway.Options) { o.Declarations = queues })
+	teststack.Run(t, opts, func(t *testing.T, s *teststack.Stack) {
+		s.StoreQueue("q", denyDeliveries())
+		topic := s.CreateSNSTopic("t", nil)
+		s.SubscribeRaw(topic, "q")
+		s.Publish(topic, "1")
+
+		s.Control.SetQuotas(topicd.Quotas{SchemaOperations: []topicd.RateLimit{{Count: 1, Per: time.Hour}}})
+		if s.TryDeclare(teststack.Declarations{Queues: queues}) == nil {
+			t.Fatal("the quota has not held up the new queue")
+		}
+		testcheck.Elapse(afterAttempt)
+		s.WantDeliveries("t", "q", 1, 0, 0, 0)
+	})
 }
