@@ -28,8 +28,9 @@ type ReaderOptions struct {
 	// Topic is the topic's path, either absolute or relative to the database. It is required.
 	Topic string
 
-	// Consumer is the name of the topic consumer. It is required, and must not be a queue's own consumer. Readers with the
-	// same consumer share the topic's partitions.
+	// Consumer is the name of the topic consumer. It is required, and must not be a queue's own consumer, whose messages
+	// the Reader would delete. The default names of those, ydb-sqs-consumer and sqsgate, are rejected. Readers with the same
+	// consumer share the topic's partitions.
 	Consumer string
 
 	// AddConsumer adds the consumer if the topic lacks it, which needs the permission to alter the topic. A new consumer
@@ -55,6 +56,8 @@ func (o ReaderOptions) validate() error {
 		return errors.New("ReaderOptions.Topic is required")
 	case o.Consumer == "":
 		return errors.New("ReaderOptions.Consumer is required")
+	case o.Consumer == "ydb-sqs-consumer", o.Consumer == "sqsgate":
+		return fmt.Errorf("ReaderOptions.Consumer %q is a queue's own consumer, so reading would delete the queue's messages; choose another name, and set AddConsumer", o.Consumer)
 	case o.KeepUnread < 0:
 		return errors.New("ReaderOptions.KeepUnread must not be negative")
 	}

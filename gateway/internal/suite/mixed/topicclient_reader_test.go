@@ -172,3 +172,18 @@ func TestLibraryRecognizesACopyForAnotherConsumer(t *testing.T) {
 		}
 	})
 }
+
+func TestLibraryDoesNotReadWithAQueuesConsumer(t *testing.T) {
+	t.Parallel()
+	runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+		for _, name := range []string{teststack.DefaultConsumer, "sqsgate"} {
+			r, err := topicclient.OpenReader(t.Context(), topicclient.ReaderOptions{Driver: l.db, Topic: libraryQueue, Consumer: name, AddConsumer: true})
+			if err == nil {
+				closeSDK(t, r)
+			}
+			if err == nil || !strings.Contains(err.Error(), "a queue's own consumer") {
+				t.Errorf("%s: got %v", name, err)
+			}
+		}
+	})
+}
