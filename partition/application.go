@@ -121,7 +121,7 @@ func (pr *producer) yields() bool {
 // topic's sessions would otherwise have to take turns, until the partition is throttled. The caller holds topic.mu.
 func (w *writer) savesSession() bool {
 	o := &w.topic.pool.opts
-	if o.Sessions == nil || 2*len(w.topic.current.Active()) <= o.MaxSessions {
+	if o.Sessions == nil || 2*len(w.topic.current.Active()) <= cmp.Or(o.MaxSessions, sessions.InitialLimit) {
 		return false
 	}
 	delayed, _ := w.gate.lastDelayed()

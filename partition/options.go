@@ -29,7 +29,8 @@ type Options struct {
 	// It also notices a recreated topic (ErrReplaced), and sends no more of a call's messages once one has failed.
 	Application bool
 	// Sessions, if set, is a budget that the pool shares with other pools. Write then opens a session only while fewer
-	// than MaxSessions of the budget are open, and takes turns with the other sessions beyond that.
+	// than MaxSessions of the budget are open, and takes turns with the other sessions beyond that. If MaxSessions is 0,
+	// the budget chooses the limit.
 	Sessions    *sessions.Budget
 	MaxSessions int
 	// NewIDs limits how many sessions may be registering a new producer ID at once, which is expensive for a YDB
@@ -97,8 +98,8 @@ func (o Options) validate() error {
 		return errors.New("partition: Producers must be between 1 and 256")
 	case o.NewIDs < 0, o.LaneSessions < 0:
 		return errors.New("partition: NewIDs and LaneSessions must not be negative")
-	case o.Sessions != nil && o.MaxSessions < 1:
-		return errors.New("partition: Sessions needs a positive MaxSessions")
+	case o.MaxSessions < 0:
+		return errors.New("partition: MaxSessions must not be negative")
 	case o.MaxQueuedBytes < 1, o.MaxInFlightBytes < 1:
 		return errors.New("partition: byte limits must be positive")
 	case o.IdleTimeout < 1, o.MapAge < 1:

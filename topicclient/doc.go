@@ -22,7 +22,7 @@
 // A Writer puts each group into the partition that a gateway chooses for it, and keeps the group's order through splits
 // and reconnections, also if the queue is recreated. It has at most two write sessions for each partition, which is enough
 // to make a saturated partition split. Every session names its partition, so it cannot crash a node of YDB before 26.3.
-// All Writers on a driver share a limited number of sessions; see WriterOptions.MaxSessions.
+// All Writers on a driver share the sessions that its connection has room for; see WriterOptions.MaxSessions.
 //
 // A Writer keeps about half a second of a partition's write quota in flight, or one message if that is larger. The other
 // messages wait in their calls of Write or in the buffer, so SQS senders do not wait behind a long backlog.

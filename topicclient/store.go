@@ -16,6 +16,9 @@ import (
 // Throttling is looked for every throttleCheck, and logged at most once in throttleReminder.
 const throttleCheck, throttleReminder = time.Second, time.Minute
 
+// takingTurns explains why writes are slow while the driver's budget of sessions is contended.
+const takingTurns = "partitions take turns, because MaxSessions or the connection's limit on streams allows no more write sessions"
+
 // storeNext is the path of all writes. It stores as many of the first records as do not hold up the topic's other
 // writers, and returns their outcomes, at least one. No record is stored without the earlier ones of its group.
 func (w *Writer) storeNext(ctx context.Context, records []partition.Message) []failure {
@@ -98,22 +101,32 @@ func (w *Writer) explain(ctx context.Context, err error) error {
 		return nil
 	case w.poolClosed.Load() && (ctx.Err() != nil || errors.Is(err, partition.ErrUnavailable)):
 		return withContextError(ctx, ErrClosed)
+	case ctx.Err() != nil && w.budget.Contended():
+		err = fmt.Errorf("%w; %s", err, takingTurns)
 	}
 	return withContextError(ctx, err)
 }
 
-// logThrottling warns if a partition's write quota has been delaying messages for several seconds.
+// logThrottling warns if a partition's write quota has been delaying messages for several seconds, or else if
+// sessions wait for their turn.
 func (w *Writer) logThrottling(ctx context.Context) {
 	now := time.Now()
 	due := w.nextThrottleCheck.Load()
 	if clock.Steady(now) < due || !w.nextThrottleCheck.CompareAndSwap(due, clock.Steady(now.Add(throttleCheck))) {
 		return
 	}
-	if delayed, _ := w.pool.LastDelayed(w.topic); now.Sub(delayed) > throttleCheck {
+
+	var message string
+	switch delayed, _ := w.pool.LastDelayed(w.topic); {
+	case now.Sub(delayed) <= throttleCheck:
+		message = "writes are throttled, because a partition is at its write speed"
+	case w.budget.Contended():
+		message = takingTurns
+	default:
 		return
 	}
 
 	w.nextThrottleCheck.Store(clock.Steady(now.Add(throttleReminder)))
-	w.log.LogAttrs(ctx, slog.LevelWarn, "writes are throttled, because a partition is at its write speed",
+	w.log.LogAttrs(ctx, slog.LevelWarn, message,
 		slog.String("topic", w.topic), slog.Int("active_partitions", len(w.layout.Load().Active())))
 }

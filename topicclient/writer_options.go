@@ -26,8 +26,9 @@ type WriterOptions struct {
 	BufferBytes int64
 
 	// MaxSessions limits the write sessions of all Writers on the Driver together. Beyond it, partitions take turns,
-	// which adds round trips. The default of 64 leaves room for the application's own calls behind a proxy that allows
-	// 100 streams per connection. Without a proxy, raise it to twice the number of partitions, in all those Writers.
+	// which adds round trips. Give all those Writers the same value. By default, the limit begins at 64, which leaves room
+	// for the application's own calls behind a proxy that allows 100 streams per connection. When it is reached, it doubles
+	// if a burst of DescribePath calls shows that the connection allows enough streams.
 	MaxSessions int
 
 	// Logger receives the reasons for reconnections, and warnings about throttling and failed asynchronous messages. By
@@ -37,7 +38,6 @@ type WriterOptions struct {
 
 func (o WriterOptions) withDefaults() WriterOptions {
 	o.BufferBytes = cmp.Or(o.BufferBytes, 32<<20)
-	o.MaxSessions = cmp.Or(o.MaxSessions, 64)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
 }

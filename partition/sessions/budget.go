@@ -1,6 +1,7 @@
 package sessions
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -13,11 +14,16 @@ const busy = math.MaxInt64
 
 // Budget grants slots in order of arrival. The zero value is ready for use. It is safe for concurrent use.
 type Budget struct {
+	// Room returns how many more streams the connection allows, counting up to most. If it is nil, the budget's own
+	// limit stays at InitialLimit.
+	Room func(ctx context.Context, most int) int
+
 	clock atomic.Int64 // counts the calls of Slot.SetIdle
 
 	mu      sync.Mutex
 	held    []*Slot // the oldest first
 	waiting []*Slot
+	growth  growth
 }
 
 // Slot is the permission to keep one session open. SetBusy, SetIdle and Wanted accept a nil Slot, which is never wanted.
@@ -30,8 +36,8 @@ type Slot struct {
 	wanted    atomic.Bool
 }
 
-// Acquire waits until fewer than limit slots are held, or until ctx ends. The budget calls wake when the slot becomes
-// wanted. The slot begins as busy.
+// Acquire waits until fewer than limit slots are held, or until ctx ends. The limit 0 means the budget's own, which grows
+// if the connection has room. The budget calls wake when the slot becomes wanted. The slot begins as busy.
 func (b *Budget) Acquire(ctx context.Context, limit int, wake func()) (*Slot, error) {
 	s := &Slot{budget: b, limit: limit, wake: wake, granted: make(chan struct{})}
 	s.SetBusy()
@@ -40,6 +46,9 @@ func (b *Budget) Acquire(ctx context.Context, limit int, wake func()) (*Slot, er
 	b.waiting = append(b.waiting, s)
 	b.grant()
 	b.mu.Unlock()
+	if limit == 0 {
+		b.grow(ctx)
+	}
 
 	select {
 	case <-s.granted:
@@ -55,13 +64,14 @@ func (b *Budget) grant() {
 	var stillWaiting []*Slot
 	needed := 0
 	for _, s := range b.waiting {
-		if len(b.held) < s.limit {
+		limit := cmp.Or(s.limit, b.growth.limit())
+		if len(b.held) < limit {
 			b.held = append(b.held, s)
 			close(s.granted)
 			continue
 		}
 		stillWaiting = append(stillWaiting, s)
-		needed = max(needed+1, len(b.held)-s.limit+1)
+		needed = max(needed+1, len(b.held)-limit+1)
 	}
 	b.waiting = stillWaiting
 

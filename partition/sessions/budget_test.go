@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/partition/sessions"
@@ -78,5 +79,42 @@ func TestWaiterWithALowerLimitAsksForEnoughSlots(t *testing.T) {
 		held[0].Release()
 		held[1].Release()
 		<-granted
+	})
+}
+
+func TestOwnLimitGrowsOnlyWithRoomAndIsMeasuredEverMoreRarely(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		room, measurements := 0, 0
+		b := sessions.Budget{Room: func(_ context.Context, most int) int {
+			measurements++
+			return min(room, most)
+		}}
+		for range sessions.InitialLimit {
+			acquire(t, &b, 0)
+		}
+		// granted asks for one more slot every second, until it gets one.
+		granted := func(tries int) bool {
+			for range tries {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				_, err := b.Acquire(ctx, 0, func() {})
+				cancel()
+				if err == nil {
+					return true
+				}
+			}
+			return false
+		}
+
+		if granted(10) || measurements != 10 {
+			t.Errorf("in an outage: %d measurements, want 10 and no slot", measurements)
+		}
+		room = 128
+		if granted(80) || measurements != 14 {
+			t.Errorf("behind a proxy: %d measurements, want 4 more and no slot", measurements)
+		}
+		room = 1000
+		if !granted(10) || measurements != 15 {
+			t.Errorf("with room: %d measurements, want 1 more and a slot", measurements)
+		}
 	})
 }

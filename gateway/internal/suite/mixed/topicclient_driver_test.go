@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -161,6 +163,59 @@ func TestLibrarySplitsAQueueAlthoughItSavesSessions(t *testing.T) {
 		testcheck.Must(t, w.Flush(t.Context()))
 		if l.activePartitions() == 1 {
 			t.Error("a minute of saturation has not split the queue")
+		}
+	})
+}
+
+func TestLibraryKeepsItsSessionsOnAnUnlimitedConnection(t *testing.T) {
+	t.Parallel()
+	runLibrary(t, teststack.Options{}, topicclient.Uncompressed, object{}, func(t *testing.T, l library) {
+		var writers []*topicclient.Writer
+		for i := range 5 {
+			name := fmt.Sprintf("wide-%d.fifo", i)
+			l.CreateQueue(name, object{"FifoQueue": "true", "YdbMinActivePartitions": "30", "YdbMaxActivePartitions": "30"})
+			w := l.openWriter(topicclient.WriterOptions{Topic: name})
+			defer closeSDK(t, w)
+			writers = append(writers, w)
+		}
+
+		for range 2 { // The second round reopens the sessions that ended while the connection was measured.
+			for _, w := range writers {
+				testcheck.Must(t, w.Write(l.within(time.Second), inManyGroups(500)...))
+			}
+		}
+		testcheck.Elapse(time.Second)
+		for _, w := range writers {
+			if stats := w.Stats(); stats.Sessions != 30 {
+				t.Errorf("want a session for each of 30 partitions: %+v", stats)
+			}
+		}
+	})
+}
+
+func inManyGroups(count int) (messages []topicclient.Message) {
+	for group := range count {
+		messages = append(messages, event(fmt.Sprint(group), "paid"))
+	}
+	return messages
+}
+
+func TestLibraryNamesMaxSessionsWhenPartitionsTakeTurns(t *testing.T) {
+	t.Parallel()
+	runLibrary(t, teststack.WithQuotas(0), topicclient.Uncompressed, onePartition(), func(t *testing.T, l library) {
+		l.CreateQueue("quiet", object{})
+		log := new(testcheck.Log)
+		quiet := l.openWriter(topicclient.WriterOptions{Topic: "quiet", MaxSessions: 1, Logger: slog.New(slog.NewTextHandler(log, nil))})
+		defer closeSDK(t, quiet)
+		for range 4 {
+			testcheck.Must(t, l.writer.WriteAsync(t.Context(), event("a", strings.Repeat(".", 4*librarySpeed)), nil))
+		}
+		testcheck.Elapse(time.Second)
+
+		err := quiet.Write(l.within(time.Second), event("a", "late"))
+		wantError(t, err, topicclient.ErrNotWritten)
+		if !strings.Contains(fmt.Sprint(err), "MaxSessions") || log.Count("level=WARN", "MaxSessions") != 1 {
+			t.Errorf("want MaxSessions in one warning and in the error %v", err)
 		}
 	})
 }

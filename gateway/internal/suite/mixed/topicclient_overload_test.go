@@ -132,3 +132,22 @@ func TestOperatorLearnsThatTheLibrarySaturatesAQueue(t *testing.T) {
 		}
 	})
 }
+
+// Each call waits for the 127 others, which takes four fifths of its deadline.
+func TestLibraryShedsNoCallThatFits(t *testing.T) {
+	t.Parallel()
+	runLibrary(t, teststack.WithQuotas(0), topicclient.Uncompressed, onePartition(), func(t *testing.T, l library) {
+		var loops sync.WaitGroup
+		defer loops.Wait()
+		for loop := range 128 {
+			loops.Go(func() {
+				for range 6 {
+					if err := l.writer.Write(l.within(5*time.Second), overloadEvent(loop)); err != nil {
+						t.Error(err)
+						return
+					}
+				}
+			})
+		}
+	})
+}
