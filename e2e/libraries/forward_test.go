@@ -2,6 +2,7 @@ package libraries
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/smithy-go"
 
 	"sqsgate/codec"
 	"sqsgate/internal/testing/testcheck"
@@ -18,6 +20,7 @@ import (
 )
 
 // A Topic API writer is not bound by SQS's rules for attributes, but a handler that forwards its message is.
+// It gets every header. SQS rejects more than ten, and accepts any ten that the handler chooses.
 func TestHandlerForwardsAMessageWithHeaders(t *testing.T) {
 	t.Parallel()
 	record := codec.Record{Codec: codec.Raw, Data: []byte("paid"), Metadata: []codec.Item{
@@ -44,8 +47,21 @@ func TestHandlerForwardsAMessageWithHeaders(t *testing.T) {
 		defer stop()
 		forward := func(ctx context.Context, m worker.Message) worker.Outcome {
 			defer stop()
+			if len(m.Attributes) != 13 {
+				t.Errorf("the handler got the attributes %v, want binary and h0 to h11", m.Attributes)
+			}
+
+			_, err := p.Publish(ctx, publisher.Message{Body: m.Body, Attributes: m.Attributes})
+			var rejection smithy.APIError
+			if !errors.As(err, &rejection) || rejection.ErrorCode() != "InvalidParameterValue" {
+				t.Errorf("forwarding all attributes returned %v, want InvalidParameterValue", err)
+			}
+
+			for _, name := range []string{"h9", "h10", "h11"} {
+				delete(m.Attributes, name)
+			}
 			if _, err := p.Publish(ctx, publisher.Message{Body: m.Body, Attributes: m.Attributes}); err != nil {
-				t.Errorf("forwarding the message: %v", err)
+				t.Errorf("forwarding ten attributes: %v", err)
 			}
 			return worker.Ack()
 		}
@@ -53,7 +69,9 @@ func TestHandlerForwardsAMessageWithHeaders(t *testing.T) {
 		testcheck.Must(t, err)
 		testcheck.Must(t, w.Run(running))
 
-		got, err := server.Client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &next, MessageAttributeNames: []string{"All"}, WaitTimeSeconds: 5})
+		got, err := server.Client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{
+			QueueUrl: &next, MaxNumberOfMessages: 10, MessageAttributeNames: []string{"All"}, WaitTimeSeconds: 5,
+		})
 		testcheck.Must(t, err)
 		if len(got.Messages) != 1 {
 			t.Fatalf("received %d messages, want 1", len(got.Messages))
