@@ -8,17 +8,23 @@ import (
 )
 
 const (
-	minSenders = 2
-	maxSenders = 16
+	minSenders        = 2
+	maxSenders        = 16
+	handlersPerSender = 15
 	// callTimeout limits one SQS call, including the SDK's own retries.
 	callTimeout = 15 * time.Second
 	maxQueued   = 100
 )
 
-// entry is one message of a batch call.
-type entry struct {
+// change is the delete or visibility change of one message.
+type change struct {
 	handle  string
 	seconds int32 // new visibility timeout; unused by deletes
+}
+
+// entry is up to maxBatch changes that must share a call. They have one result.
+type entry struct {
+	changes []change
 	result  chan error
 	claimed atomic.Bool
 }
@@ -31,19 +37,20 @@ type batcher struct {
 	queued chan *entry
 	// overdue has the second attempts. It has its own senders, because silent calls can occupy all others.
 	overdue chan *entry
-	// call returns the errors of the failed entries, keyed by their index in the batch, or the error of the whole call.
-	call func(ctx context.Context, batch []*entry) (failed map[string]*entryError, err error)
+	// call returns the errors of the failed changes, keyed by their index in the batch, or the error of the whole call.
+	call func(ctx context.Context, batch []change) (failed map[string]*entryError, err error)
 }
 
-func newBatcher(call func(context.Context, []*entry) (map[string]*entryError, error)) *batcher {
+func newBatcher(call func(context.Context, []change) (map[string]*entryError, error)) *batcher {
 	return &batcher{queued: make(chan *entry, maxQueued), overdue: make(chan *entry, maxQueued), call: call}
 }
 
 // senders returns how many calls may be in flight for each queue of a batcher. Entries queue up
-// while all senders are busy, so batches form without a linger timer. The number is
-// kept low enough that each sender fills two batches when all handlers return at once.
+// while all senders are busy, so batches form without a linger timer. During a backlog
+// of quick jobs, half of the handlers wait for a delete, and the calls are about three quarters full.
 func senders(concurrency int) int {
-	return min(max(concurrency/(2*maxBatch), minSenders), maxSenders)
+	needed := (concurrency + handlersPerSender - 1) / handlersPerSender
+	return min(max(needed, minSenders), maxSenders)
 }
 
 // run sends the entries of b.queued or b.overdue until ctx ends.
@@ -52,52 +59,72 @@ func (b *batcher) run(ctx context.Context, queue <-chan *entry) {
 		select {
 		case <-ctx.Done():
 			return
-		case first := <-queue:
-			if batch := gather(first, queue); len(batch) > 0 {
+		case next := <-queue:
+			for next != nil {
+				var batch []*entry
+				batch, next = gather(next, queue)
 				b.send(ctx, batch)
 			}
 		}
 	}
 }
 
-// gather builds a batch from the queued entries. It skips abandoned entries, because a
-// late renewal would apply to another receiver's lease, or to none.
-func gather(first *entry, queue <-chan *entry) []*entry {
-	batch := make([]*entry, 0, maxBatch)
+// gather builds a batch from the queued entries, and returns the entry that did not fit, if any. It skips
+// abandoned entries, because a late renewal would apply to another receiver's lease, or to none.
+func gather(first *entry, queue <-chan *entry) (batch []*entry, excess *entry) {
+	room := maxBatch
 	for e := first; ; {
+		if len(e.changes) > room {
+			return batch, e
+		}
 		if e.claim() {
 			batch = append(batch, e)
+			room -= len(e.changes)
 		}
-		if len(batch) == maxBatch {
-			return batch
+		if room == 0 {
+			return batch, nil
 		}
 		select {
 		case e = <-queue:
 		default:
-			return batch
+			return batch, nil
 		}
 	}
 }
 
 func (b *batcher) send(ctx context.Context, batch []*entry) {
+	if len(batch) == 0 {
+		return
+	}
+	var changes []change
+	for _, e := range batch {
+		changes = append(changes, e.changes...)
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	failed, err := b.call(ctx, batch)
-	for i, e := range batch {
+	failed, err := b.call(ctx, changes)
+
+	index := 0
+	for _, e := range batch {
 		result := err
-		if f, ok := failed[strconv.Itoa(i)]; ok {
-			result = f
+		for range e.changes {
+			// A failure that is worth retrying takes precedence.
+			if f, ok := failed[strconv.Itoa(index)]; ok && (result == nil || rejected(result)) {
+				result = f
+			}
+			index++
 		}
 		e.result <- result // buffered
 	}
 }
 
-// do queues one change and waits for its result. leaseEnd is when the message's lease expires.
+// do queues changes for one call, and waits for their result. leaseEnd is when the first of their leases expires.
 //
 // A call can stay silent for longer than the lease lasts. So if half of the remaining lease
-// passes without a response, do sends the change again, and succeeds if either call does. It
+// passes without a response, do sends the changes again, and succeeds if either call does. It
 // waits for both, because the first may only be slow, and could undo the caller's next change.
-func (b *batcher) do(ctx context.Context, handle string, seconds int32, leaseEnd time.Time) error {
+func (b *batcher) do(ctx context.Context, leaseEnd time.Time, changes ...change) error {
 	patience := ctx
 	if left := time.Until(leaseEnd); left > 0 {
 		var cancel context.CancelFunc
@@ -105,7 +132,7 @@ func (b *batcher) do(ctx context.Context, handle string, seconds int32, leaseEnd
 		defer cancel()
 	}
 
-	first := enqueue(patience, b.queued, handle, seconds)
+	first := enqueue(patience, b.queued, changes)
 	select {
 	case err := <-first.result:
 		return err
@@ -116,16 +143,16 @@ func (b *batcher) do(ctx context.Context, handle string, seconds int32, leaseEnd
 	}
 
 	firstWasSent := !first.claim()
-	secondErr := enqueue(ctx, b.overdue, handle, seconds).wait(ctx)
+	secondErr := enqueue(ctx, b.overdue, changes).wait(ctx)
 	if firstWasSent && first.wait(ctx) == nil {
 		return nil
 	}
 	return secondErr
 }
 
-// enqueue queues one change. If ctx ends first, the entry never gets a result.
-func enqueue(ctx context.Context, queue chan<- *entry, handle string, seconds int32) *entry {
-	e := &entry{handle: handle, seconds: seconds, result: make(chan error, 1)}
+// enqueue queues one entry. If ctx ends first, the entry never gets a result.
+func enqueue(ctx context.Context, queue chan<- *entry, changes []change) *entry {
+	e := &entry{changes: changes, result: make(chan error, 1)}
 	select {
 	case queue <- e:
 	case <-ctx.Done():

@@ -18,7 +18,7 @@ func TestBatcherLeavesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var sent [][]string
 		hang := make(chan struct{})
-		b := newBatcher(func(_ context.Context, batch []*entry) (map[string]*entryError, error) {
+		b := newBatcher(func(_ context.Context, batch []change) (map[string]*entryError, error) {
 			<-hang
 			var handles []string
 			for _, e := range batch {
@@ -32,7 +32,7 @@ func TestBatcherLeavesOut(t *testing.T) {
 		all.Go(func() { b.run(ctx, b.queued) })
 		do := func(ctx context.Context, handle string, want error) {
 			waiting.Go(func() {
-				err := b.do(ctx, handle, 0, time.Time{})
+				err := b.do(ctx, time.Time{}, change{handle: handle})
 				var failed *entryError
 				if !errors.Is(err, want) && (handle != "kept 4" || !errors.As(err, &failed)) {
 					t.Errorf("%s: %v", handle, err)

@@ -125,6 +125,39 @@ func Example_fifo() {
 	// group close
 }
 
+// A BatchHandler gets several messages of a FIFO group, and returns how many it has finished.
+// The outcome applies to the next message.
+func ExampleBatchHandler() {
+	client, url, done := exampleQueue("account.fifo", "open", "deposit", "close")
+	defer done()
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+
+	w, err := worker.New(worker.Options{
+		Client: client, QueueURL: url,
+		BatchHandler: func(_ context.Context, batch []worker.Message) (int, worker.Outcome) {
+			for i, m := range batch {
+				if m.Body == "deposit" && m.ReceiveCount == 1 {
+					fmt.Println(m.Body, "failed")
+					return i, worker.Retry()
+				}
+				fmt.Println(m.Body)
+				if m.Body == "close" {
+					stop()
+				}
+			}
+			return len(batch), worker.Ack()
+		},
+	})
+	check(err)
+	check(w.Run(ctx))
+	// Output:
+	// open
+	// deposit failed
+	// deposit
+	// close
+}
+
 // This Worker finds its queue by name, and declares a redrive policy. A message that fails
 // three times moves to the dead-letter queue, which must already exist.
 func Example_deadLetterQueue() {

@@ -38,6 +38,11 @@ type queueState struct {
 // failure of a group's first message would use up a receive of its successors too.
 func (q queueState) receivesSingly() bool { return q.fifo && q.maxReceives > 0 }
 
+// usesAttemptIDs reports whether receives have an attempt ID. If a response is lost, a FIFO queue returns the same
+// messages to a retry with the same ID. A sharded queue gets no ID, because such a receive waits for every shard,
+// including those of a gateway that is lost.
+func (q queueState) usesAttemptIDs() bool { return q.fifo && !q.sharded }
+
 // lastReceive reports whether the next receive moves a message with this receive count
 // to the dead-letter queue. before is the queue's state when the message was requested.
 // If the count was already above maxReceiveCount then, the queue does not move the
@@ -140,7 +145,7 @@ func (w *Worker) refresh(ctx context.Context) error {
 	}
 }
 
-func (w *Worker) deleteCall(ctx context.Context, batch []*entry) (map[string]*entryError, error) {
+func (w *Worker) deleteCall(ctx context.Context, batch []change) (map[string]*entryError, error) {
 	entries := make([]types.DeleteMessageBatchRequestEntry, len(batch))
 	for i, e := range batch {
 		entries[i] = types.DeleteMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: &e.handle}
@@ -152,7 +157,7 @@ func (w *Worker) deleteCall(ctx context.Context, batch []*entry) (map[string]*en
 	return failures(out.Failed), nil
 }
 
-func (w *Worker) visibilityCall(ctx context.Context, batch []*entry) (map[string]*entryError, error) {
+func (w *Worker) visibilityCall(ctx context.Context, batch []change) (map[string]*entryError, error) {
 	entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(batch))
 	for i, e := range batch {
 		entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{

@@ -28,21 +28,22 @@ func TestOptions(t *testing.T) {
 		t.Errorf("the least options: %v", err)
 	}
 	for want, change := range map[string]func(*Options){
-		"Client":           func(o *Options) { o.Client = nil },
-		"QueueURL":         func(o *Options) { o.QueueURL = "" },
-		"Handler":          func(o *Options) { o.Handler = nil },
-		"Concurrency -1":   func(o *Options) { o.Concurrency = -1 },
-		"Concurrency 1000": func(o *Options) { o.Concurrency = 100_001 },
-		"Prefetch":         func(o *Options) { o.Prefetch = 100_001 },
-		"Receivers 11":     func(o *Options) { o.Receivers = 11 },
-		"Receivers -1":     func(o *Options) { o.Receivers = -1 },
-		"Visibility 12h":   func(o *Options) { o.Visibility = 12*time.Hour + time.Second },
-		"Visibility 1.5s":  func(o *Options) { o.Visibility = 1500 * time.Millisecond },
-		"Visibility -":     func(o *Options) { o.Visibility = -time.Second },
-		"Wait 21s":         func(o *Options) { o.Wait = 21 * time.Second },
-		"Wait -":           func(o *Options) { o.Wait = -time.Second },
-		"HandlerTimeout":   func(o *Options) { o.HandlerTimeout = -time.Second },
-		"Refresh":          func(o *Options) { o.Refresh = -time.Second },
+		"Client":              func(o *Options) { o.Client = nil },
+		"QueueURL":            func(o *Options) { o.QueueURL = "" },
+		"Handler":             func(o *Options) { o.Handler = nil },
+		"only one of Handler": func(o *Options) { o.BatchHandler = o.Handler.forBatches },
+		"Concurrency -1":      func(o *Options) { o.Concurrency = -1 },
+		"Concurrency 1000":    func(o *Options) { o.Concurrency = 100_001 },
+		"Prefetch":            func(o *Options) { o.Prefetch = 100_001 },
+		"Receivers 11":        func(o *Options) { o.Receivers = 11 },
+		"Receivers -1":        func(o *Options) { o.Receivers = -1 },
+		"Visibility 12h":      func(o *Options) { o.Visibility = 12*time.Hour + time.Second },
+		"Visibility 1.5s":     func(o *Options) { o.Visibility = 1500 * time.Millisecond },
+		"Visibility -":        func(o *Options) { o.Visibility = -time.Second },
+		"Wait 21s":            func(o *Options) { o.Wait = 21 * time.Second },
+		"Wait -":              func(o *Options) { o.Wait = -time.Second },
+		"HandlerTimeout":      func(o *Options) { o.HandlerTimeout = -time.Second },
+		"Refresh":             func(o *Options) { o.Refresh = -time.Second },
 	} {
 		o := good
 		change(&o)
@@ -147,7 +148,7 @@ func TestSeconds(t *testing.T) {
 
 func TestSenders(t *testing.T) {
 	t.Parallel()
-	for concurrency, want := range map[int]int{1: 2, 10: 2, 59: 2, 60: 3, 200: 10, 10_000: 16} {
+	for concurrency, want := range map[int]int{1: 2, 10: 2, 30: 2, 31: 3, 100: 7, 10_000: 16} {
 		if got := senders(concurrency); got != want {
 			t.Errorf("%d for %d handlers, want %d", got, concurrency, want)
 		}

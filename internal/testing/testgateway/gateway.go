@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -25,6 +26,8 @@ type Options struct {
 	Logger *slog.Logger
 	// FIFORate is the messages per second that a FIFO partition accepts.
 	FIFORate int
+	// Latency is the round trip between the gateway and the topic server.
+	Latency time.Duration
 	// Control enables Gateway.Split. It adds work to every call of the topic server.
 	Control bool
 }

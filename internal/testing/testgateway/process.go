@@ -36,7 +36,7 @@ type process struct {
 }
 
 func startProcess(opts Options, disk vfs.FS) (*process, error) {
-	topicOptions := topicd.Options{FS: disk, RetentionEvery: seldom}
+	topicOptions := topicd.Options{FS: disk, RetentionEvery: seldom, Latency: opts.Latency}
 	if opts.Control {
 		topicOptions.Control = topicd.NewControl()
 	}
