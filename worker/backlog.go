@@ -3,9 +3,8 @@ package worker
 import (
 	"context"
 	"crypto/rand"
+	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // One receiver fetches at most one batch per round trip. So while the queue has a backlog, the Worker makes extra
@@ -45,14 +44,16 @@ func (w *Worker) noteResponse(r request, got int, took time.Duration) {
 	w.extras.allowed = min(w.extras.allowed+1, maxExtraReceives)
 }
 
-// followBacklog starts extra receives in tasks until ctx ends.
-func (w *Worker) followBacklog(ctx, calls context.Context, tasks *errgroup.Group) error {
+// followBacklog makes extra receives until ctx ends, and then waits for them.
+func (w *Worker) followBacklog(ctx, calls context.Context) error {
+	var receives sync.WaitGroup
+	defer receives.Wait()
 	for {
 		n, ok := w.reserve(ctx, w.claimExtraLocked)
 		if !ok {
 			return nil
 		}
-		tasks.Go(func() error { return w.receiveExtra(ctx, calls, n) })
+		receives.Go(func() { w.receiveExtra(ctx, calls, n) })
 	}
 }
 
@@ -68,34 +69,25 @@ func (w *Worker) claimExtraLocked() int {
 }
 
 // receiveExtra makes one receive, for which n heads are reserved. It retries a failure only while that can recover
-// the messages of a lost response.
-func (w *Worker) receiveExtra(ctx, calls context.Context, n int) error {
+// the messages of a lost response. If the queue is gone, a permanent receiver stops the Worker.
+func (w *Worker) receiveExtra(ctx, calls context.Context, n int) {
 	defer w.extraEnded()
 
 	var recoverable time.Duration
 	if q := w.state.Load(); q.usesAttemptIDs() {
 		recoverable = min(q.visibility, attemptLifetime)
 	}
-	retrying, cancel := context.WithTimeout(ctx, recoverable+extraWait)
+	retrying, cancel := context.WithTimeout(ctx, recoverable)
 	defer cancel()
 
 	var pause backoff
 	r := request{limit: n, wait: extraWait, grace: extraGrace, attempt: rand.Text(), extra: true}
-	for {
-		_, err := w.fetch(ctx, calls, r)
-		if queueGone(err) {
-			return err
+	for reserved := true; reserved; {
+		if _, err := w.fetch(ctx, calls, r); err == nil {
+			return
 		}
-		if err == nil || recoverable == 0 {
-			return nil
-		}
-
 		_ = pause.wait(retrying) // reserve sees that the context has ended
-		var ok bool
-		r.limit, ok = w.reserve(retrying, w.receiveSizeLocked)
-		if !ok {
-			return nil
-		}
+		r.limit, reserved = w.reserve(retrying, w.receiveSizeLocked)
 	}
 }
 

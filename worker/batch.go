@@ -119,7 +119,7 @@ func (b *batcher) send(ctx context.Context, batch []*entry) {
 	}
 }
 
-// do queues changes for one call, and waits for their result. leaseEnd is when the first of their leases expires.
+// do queues changes for one call, and waits for their result. leaseEnd is when their leases expire.
 //
 // A call can stay silent for longer than the lease lasts. So if half of the remaining lease
 // passes without a response, do sends the changes again, and succeeds if either call does. It

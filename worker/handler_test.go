@@ -71,7 +71,7 @@ func TestResultOfABatch(t *testing.T) {
 		logged             string
 	}{
 		"all":                   {returning(4, worker.Ack()), "abcd", 0, 4, 0, ""},
-		"all, outcome ignored":  {returning(4, worker.Retry()), "abcd", 0, 4, 0, ""},
+		"all, outcome ignored":  {returning(4, worker.Drop()), "abcd", 0, 4, 0, ""},
 		"some":                  {returning(1, worker.Ack()), "abcd bcd", 0, 4, 3, ""},
 		"retry":                 {returning(1, worker.Retry()), "abcd bcd", 0, 5, 2, ""},
 		"retry the first":       {returning(0, worker.Retry()), "abcd abcd", 0, 5, 3, ""},
