@@ -12,10 +12,12 @@ func TestClientLibrariesLinkOnlyWhatTheyNeed(t *testing.T) {
 	server := []string{module + "/topicd", module + "/consumer", module + "/config", module + "/gateway", "github.com/cockroachdb/pebble", "testing"}
 	withoutYDB := append([]string{"github.com/ydb-platform", "google.golang.org/grpc"}, server...)
 
+	// Importing expvar or net/http/pprof registers handlers on http.DefaultServeMux.
 	for library, forbidden := range map[string][]string{
 		"worker":      withoutYDB,
-		"codec":       withoutYDB,
-		"topicclient": append([]string{"github.com/aws", "expvar", "net/http/pprof"}, server...), // The last two register HTTP handlers.
+		"codec":       append([]string{"expvar", "net/http/pprof"}, withoutYDB...),
+		"publisher":   {"expvar", "net/http/pprof"},
+		"topicclient": append([]string{"github.com/aws", "expvar", "net/http/pprof"}, server...),
 	} {
 		linked := newLoader(t, moduleRoot(t), "./"+library).packages
 		links := func(root string) bool {
