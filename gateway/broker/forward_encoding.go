@@ -185,7 +185,7 @@ func (o *outcome) wire() *forward.Outcome {
 		m := &o.received[i]
 		w.Received = append(w.Received, forward.Received{
 			Handle: m.Handle, Partition: m.Partition, Offset: m.Offset, Written: m.Written.UnixMilli(),
-			FirstReceived: m.FirstReceived.UnixMilli(), ReceiveCount: m.ReceiveCount, Record: m.Record, UniqueSequence: true,
+			FirstReceived: m.FirstReceived.UnixMilli(), ReceiveCount: m.ReceiveCount, Record: m.Record,
 		})
 	}
 	for _, m := range o.sent {

@@ -112,11 +112,12 @@ func goldenExchanges() []exchange {
 	}
 	copies := &Page{Entries: []PageEntry{{Message: withMetadata, MaybeMoved: true, Replayed: true}}}
 	oversized := &Page{Entries: []PageEntry{{Message: operator.Message{TooLarge: true}}}}
+	waiting := &Page{Entries: []PageEntry{{Message: operator.Message{Stalled: true, Rejected: true}}}}
 	private := sent
 	private.PrivateDeduplication = true
 
 	return []exchange{
-		{"receive with a unique sequence number", operation{kind: opReceive, receive: receive}, received},
+		{"receive", operation{kind: opReceive, receive: receive}, received},
 		{"long poll", operation{kind: opReceive, receive: receive, longPoll: true}, outcome{}},
 		{"delete", operation{kind: opDelete, handles: handles}, oneFailed},
 		{"visibility", operation{kind: opVisibility, changes: []consumer.VisibilityChange{{Handle: "a", Timeout: time.Second}, {Handle: "b"}}}, oneFailed},
@@ -134,7 +135,8 @@ func goldenExchanges() []exchange {
 		{"peek", operation{kind: opPeek, peek: &forward.Peek{Max: 1, BodyLimit: 1}}, outcome{peeked: &Page{}}},
 		{"peek at a copy with metadata", operation{kind: opPeek, peek: &forward.Peek{Max: 1, BodyLimit: 1}}, outcome{peeked: copies}},
 		{"peek at an oversized message", operation{kind: opPeek, peek: &forward.Peek{Max: 1, BodyLimit: 1}}, outcome{peeked: oversized}},
-		{"ranking", operation{kind: opPeek, peek: ranking}, outcome{peeked: &Page{Ranked: true, Incomplete: true, Counted: true}}},
+		{"peek at a waiting dead letter", operation{kind: opPeek, peek: &forward.Peek{Max: 1, BodyLimit: 1}}, outcome{peeked: waiting}},
+		{"incomplete ranking", operation{kind: opPeek, peek: ranking}, outcome{peeked: &Page{Incomplete: true, Counted: true}}},
 		{"search", operation{kind: opPeek, peek: search}, outcome{peeked: page}},
 		{"report", operation{kind: opReport, target: 5}, outcome{report: report}},
 		{"report of progress", operation{kind: opReport}, outcome{report: &topics.Report{Progress: progress}}},
@@ -143,7 +145,7 @@ func goldenExchanges() []exchange {
 		{"report of owed messages", operation{kind: opReport, target: 5}, outcome{report: &topics.Report{Owed: 6}}},
 		{"watch", operation{kind: opWatch, receive: consumer.ReceiveRequest{Wait: time.Second}}, outcome{}},
 		{"watch of a backlog", operation{kind: opWatch, backlog: true, receive: consumer.ReceiveRequest{Wait: time.Second}}, outcome{pending: true}},
-		{"repeat with a unique sequence number", operation{kind: opRepeat, receive: receive}, received},
+		{"repeat", operation{kind: opRepeat, receive: receive}, received},
 		{"stamped purge", operation{kind: opPurge, stamp: stamp, offsets: offsets}, outcome{err: consumer.ErrMoved, term: 5}},
 		{"move without a wait", operation{kind: opMove, target: 5, maxMessages: 6, noWait: true}, outcome{}},
 		{"move below ends", operation{kind: opMove, target: 5, maxMessages: 6, noWait: true, offsets: offsets, belowEnds: true}, outcome{}},

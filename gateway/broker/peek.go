@@ -39,9 +39,7 @@ type Page struct {
 	Next    *consumer.Position `json:"next"` // nil on the last page
 	Scanned int                `json:"scanned"`
 	Horizon int64              `json:"horizon"` // see consumer.Found
-	// Ranked, which release 0.18 requires, means that the entries are messages that block FIFO groups, sorted by descending receive count. Incomplete
-	// means that the search hit a limit, and may have missed higher counts.
-	Ranked     bool `json:"ranked,omitempty"`
+	// Incomplete means that a ranking hit a limit, and may have missed higher receive counts.
 	Incomplete bool `json:"incomplete,omitempty"`
 	Counted    bool `json:"counted,omitempty"` // see consumer.Found
 }

@@ -34,7 +34,6 @@ func (b *Broker) rank(ctx context.Context, q *Queue, spec consumer.Spec, r consu
 		page = b.pageOf(q, p, &found, decoder)
 	}
 
-	page.Ranked = true
 	page.Incomplete = !complete || len(page.Entries) < len(found.Messages)
 	return page, nil
 }

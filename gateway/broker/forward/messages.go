@@ -185,8 +185,6 @@ type Received struct {
 	FirstReceived int64        `msg:"f"` // ms
 	ReceiveCount  int          `msg:"c"`
 	Record        codec.Record `msg:"r"`
-	// UniqueSequence is always set. Without it, release 0.18 would report the SequenceNumber in the format of release 0.7.
-	UniqueSequence bool `msg:"u,omitempty"`
 }
 
 // Error is the wire form of an error. Of is the code of its sentinel error.
