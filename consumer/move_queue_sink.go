@@ -111,7 +111,7 @@ func (m *queueSink) plan(ctx context.Context, batch []move, records map[int64]yd
 	}
 	checked := make(map[Destination]result)
 	for _, v := range batch {
-		if p.growth > moveBatchBytes {
+		if p.growth > m.refusals.batchBytes() {
 			break
 		}
 		p.count++

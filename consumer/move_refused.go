@@ -91,21 +91,28 @@ func (m *mover) queueEnds() (first, last move) {
 	return m.queue[0], m.queue[len(m.queue)-1]
 }
 
-// batchLimit returns the limit on the size of the next batch. It also ends the use of the reserve when that is due.
-func (m *mover) batchLimit() (maxBytes int64) {
-	r := &m.refusals
+// batchBytes returns the limit on the size of a batch.
+func (r *refusals) batchBytes() int64 {
 	if r.diskFull == nil {
 		return moveBatchBytes
+	}
+	return reserveBatchBytes
+}
+
+// expireReserve ends the use of the reserve when that is due.
+func (m *mover) expireReserve() {
+	r := &m.refusals
+	if r.diskFull == nil {
+		return
 	}
 
 	// A new move of an operator or a task gets an ordinary write, because space may have been freed.
 	first, _ := m.queueEnds()
 	if time.Since(r.at) < reservePeriod && (first.deadLetter || first.sequence <= r.upto) {
-		return reserveBatchBytes
+		return
 	}
 	r.diskFull = nil
 	r.scarce = false
-	return moveBatchBytes
 }
 
 // borrow decides how the next batch uses the reserve. It returns the context for the write, and the leading moves that the

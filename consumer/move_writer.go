@@ -111,7 +111,8 @@ func (m *mover) awaitRecord(ctx context.Context, sequence uint64) bool {
 func (m *mover) run(ctx context.Context) {
 	retries := retry.Loop{Log: m.log, Message: "failed to move messages; retrying"}
 	for {
-		batch, size := m.next(m.batchLimit())
+		m.expireReserve()
+		batch, size := m.next(m.refusals.batchBytes())
 		if len(batch) == 0 {
 			if !m.awaitMoves(ctx) && m.idle() {
 				return
