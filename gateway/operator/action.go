@@ -54,9 +54,9 @@ func Actions() []Action {
 			States:       []string{StateVisible, StateDelayed},
 			Destructive:  true,
 			PastTense:    "Deleted",
-			Help:         "Delete the selected messages. Messages in flight are skipped.",
+			Help:         "Delete the selected messages. Messages in flight are skipped, unless their move to another queue is stalled.",
 			Example:      "orders-dlq --id ID",
-			Confirmation: "The messages are deleted from the queue. Messages in flight are skipped.",
+			Confirmation: "The messages are deleted from the queue. Messages in flight are skipped, unless their move to another queue is stalled.",
 			Unchanged:    "received or removed meanwhile",
 		},
 		{
