@@ -37,7 +37,7 @@ func shareBudget(driver *ydb.Driver) (_ *sessions.Budget, release func()) {
 	shared := budgets.byDriver[driver]
 	if shared == nil {
 		shared = new(sharedBudget)
-		shared.Room = func(ctx context.Context, most int) int { return topicapi.StreamRoom(ctx, driver, most) }
+		shared.Room = func(ctx context.Context, most int) int { return streamRoom(ctx, driver, most) }
 		budgets.byDriver[driver] = shared
 	}
 	shared.writers++

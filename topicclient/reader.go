@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"slices"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-sdk/v3"
@@ -104,8 +103,8 @@ func OpenReader(ctx context.Context, opts ReaderOptions) (*Reader, error) {
 // requireConsumer makes sure that the topic has the consumer.
 func requireConsumer(ctx context.Context, opts *ReaderOptions, topic string) error {
 	exists := func() (bool, error) {
-		described, err := opts.Driver.Topic().Describe(ctx, topic)
-		return slices.ContainsFunc(described.Consumers, func(c topictypes.Consumer) bool { return c.Name == opts.Consumer }), err
+		described, err := topicapi.DescribeSettings(ctx, topicapi.Borrow(opts.Driver).Topics(), topic)
+		return topicapi.ConsumerOf(described, opts.Consumer) != nil, err
 	}
 	if found, err := exists(); found || err != nil {
 		return err
