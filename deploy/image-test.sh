@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests the container image as a user runs it. docs/testing.md describes `make image-test`.
+# Tests the container image as a user runs it. TESTING.md describes `make image-test`.
 #
 # CONTAINER_ENGINE is docker, podman, or a program that takes their arguments.
 set -euo pipefail

@@ -15,7 +15,7 @@ import (
 func TestPaths(t *testing.T) {
 	path := regexp.MustCompile("`([\\w.<>*-]+/[\\w./<>*-]*)`")
 	placeholder := regexp.MustCompile(`<[a-z]+>`)
-	minPaths := map[string]int{"../CONTRIBUTING.md": 20, "architecture.md": 20, "extending.md": 5, "testing.md": 15}
+	minPaths := map[string]int{"../CONTRIBUTING.md": 20, "../ARCHITECTURE.md": 20, "../EXTENDING.md": 5, "../TESTING.md": 15}
 
 	for page, least := range minPaths {
 		matches := path.FindAllStringSubmatch(read(t, page), -1)
@@ -47,13 +47,13 @@ func TestExampleTestExists(t *testing.T) {
 
 // Every symbol that the code walk names is declared in the file that it links to.
 func TestCodeWalk(t *testing.T) {
-	links := regexp.MustCompile("\\[`([\\w.]+)`\\]\\(([^)]+\\.go)\\)").FindAllStringSubmatch(read(t, "architecture.md"), -1)
+	links := regexp.MustCompile("\\[`([\\w.]+)`\\]\\(([^)]+\\.go)\\)").FindAllStringSubmatch(read(t, "../ARCHITECTURE.md"), -1)
 	if len(links) < 50 {
-		t.Errorf("architecture.md links only %d symbols", len(links))
+		t.Errorf("ARCHITECTURE.md links only %d symbols", len(links))
 	}
 	for _, link := range links {
-		if symbol, file := link[1], link[2]; !declarations(t, file)[symbol] {
-			t.Errorf("architecture.md: %s is not declared in %s", symbol, file)
+		if symbol, file := link[1], link[2]; !declarations(t, filepath.Join(root, file))[symbol] {
+			t.Errorf("ARCHITECTURE.md: %s is not declared in %s", symbol, file)
 		}
 	}
 }

@@ -201,7 +201,7 @@ func requireSocketFilters(t *testing.T) {
 	err := attachDropFilter(listener)
 	testcheck.Must(t, listener.Close())
 	if errors.Is(err, unix.EPERM) {
-		t.Skip("the test drops TCP packets, for which this kernel requires CAP_NET_ADMIN; see docs/testing.md#privileges")
+		t.Skip("the test drops TCP packets, for which this kernel requires CAP_NET_ADMIN; see TESTING.md#privileges")
 	}
 	testcheck.Must(t, err)
 }

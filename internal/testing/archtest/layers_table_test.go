@@ -11,7 +11,7 @@ type layer struct {
 // These packages may import everything below their folder, so each package there needs a layer of its own.
 var assemblies = []string{"gateway", "cluster"}
 
-// Imports point down the diagram of docs/architecture.md, or sideways to a leaf, never up.
+// Imports point down the diagram of ARCHITECTURE.md, or sideways to a leaf, never up.
 var layers = []layer{
 	{"cmd/internal/migrate", []string{"gateway/api", "gateway/sns", "gateway/sns/declared", "internal/human", "internal/textfile", "internal/yamlalias"}, "translates the configuration of other servers"},
 	{"cmd/sqsgate", []string{"cmd/internal/...", "cmd/sqsgate/internal/...", "config/...", "gateway/...", "cluster/...", "consumer/...", "partition/...", "codec", "topicd/...", "internal/..."}, "the commands: they join all parts"},
