@@ -22,7 +22,11 @@ import (
 // lost, duplicated or out of order. The test also verifies that messages were sent and checked.
 func TestLoad(t *testing.T) {
 	load := buildTool(t, "sqsload")
+	events := filepath.Join(t.TempDir(), "events.jsonl")
+	testcheck.Must(t, os.WriteFile(events, []byte(`{"items":[`+strings.Repeat(`{"city":"Zürich"},`, 50)+"{}]}\r\n{}"), 0o600))
+
 	scenarios := map[string][]string{
+		"topic share":      {"--scenario=cycle-batch", "--fifo", "--groups=20", "--body-file=" + events, "--topic-share=50%", "--topic-codecs=zstd,gzip"},
 		"send":             {"--scenario=send"},
 		"send-batch":       {"--scenario=send-batch"},
 		"cycle":            {"--scenario=cycle"},

@@ -39,6 +39,7 @@ type bounds struct {
 	p99        time.Duration // of an operation; 0 means no bound
 	errorShare float64       // of the calls
 	none       bool          // The load has no bound at all.
+	ownServer  bool          // The server ends with the command, so advice must not name it.
 }
 
 // storedP99 returns the latency bound by which a run was judged, or 0 if it had none.
@@ -105,7 +106,11 @@ func (b bounds) judge(r *report.Run) {
 	result.Passed = len(result.Missed) == 0 && failure == nil && r.Cut == ""
 	if o := r.Operations; o != nil && o.Target > 0 {
 		result.Held = course.Held(r.Series, r.Seconds, o.Target)
-		result.Advice = grownAdvice(r, result.Held)
+		endpoints := r.Endpoint
+		if b.ownServer {
+			endpoints = ""
+		}
+		result.Advice = grownAdvice(r, result.Held, endpoints)
 	}
 	r.Result = result
 

@@ -28,6 +28,9 @@ type compareCommand struct {
 
 // Run measures and prints the ratios.
 func (c *compareCommand) Run(ctx context.Context, console *cli.Streams) (err error) {
+	if c.Scenario == load.Mixed {
+		return cli.Usage(errors.New("--scenario=mixed: compare does not use the Topic API; compare the reports of two runs with 'sqsload report'"))
+	}
 	sides, err := c.sides()
 	if err != nil {
 		return cli.Usage(err)

@@ -13,6 +13,8 @@ import (
 const (
 	// maxSuggested is the highest partition count that scale suggests for another test.
 	maxSuggested = 1024
+	// splitShare is the share of its write speed at which YDB splits a partition of a queue.
+	splitShare = 0.8
 	// dominantShare is the share of a partition from which one group explains that no count has a reserve.
 	dominantShare = 0.8
 )
@@ -28,19 +30,19 @@ type demand struct {
 	capacity float64 // this load's messages per second that a partition accepts; 0 if unknown
 	limit    string  // names the limit that sets the capacity
 	byBytes  bool    // that limit is the write speed
+	splitAt  float64 // this load's messages per second at which a partition splits; 0 if unknown
 
+	storage string // sentences on the stored size of a message, or ""
 	lagging string // the verdict on a group that its receivers cannot keep up with, or ""
 }
 
-// newDemand describes the load that the runs have in common. There is at least one run.
-func newDemand(runs []*report.Run) *demand {
+// newDemand describes the load that the runs have in common. There is at least one run. untested has more partition
+// counts that the caller will ask about.
+func newDemand(runs []*report.Run, untested ...int) *demand {
 	r := runs[0]
-	d := &demand{rate: offered(r)}
-	for n := max(r.Shards, 1); n <= maxSuggested; n *= 2 {
-		d.others = append(d.others, n)
-	}
+	d := &demand{rate: offered(r), others: suggestedCounts(max(r.Shards, 1))}
 
-	var counts []int
+	counts := slices.Concat(untested, skippedCounts(runs))
 	fastest := r
 	for _, one := range runs {
 		counts = append(counts, one.Partitions)
@@ -53,19 +55,46 @@ func newDemand(runs []*report.Run) *demand {
 	d.shares = spread.BusiestPartitions(append(counts, d.others...))
 	d.group = fastest.BusiestGroup
 	if d.group == nil && r.Groups > 0 && d.rate > 0 { // The reports of earlier releases lack it.
-		d.group = groups.NewBusiest(spread.BusiestGroup(1, 1), d.rate, payload.MeanBody(r.BodyLeast, r.BodyBytes))
+		d.group = groups.NewBusiest(spread.BusiestGroup(1, 1), d.rate, r.MeanBody())
 	}
 
-	d.capacity = float64(r.WriteSpeed) / messageBytes(r)
+	d.capacity = float64(r.WriteSpeed) / fastest.StoredBytes()
+	d.splitAt = splitShare * d.capacity
 	d.limit = "write speed of " + groups.ByteRate(float64(r.WriteSpeed))
-	d.byBytes = r.MessageRate == 0 || r.MessageRate >= d.capacity
-	if !d.byBytes {
-		d.capacity = r.MessageRate
+	d.byBytes = true
+
+	// Writes through the Topic API do not count toward the message rate.
+	if sent := 1 - r.TopicShare(); r.MessageRate > 0 && r.MessageRate < sent*d.capacity {
+		d.byBytes = false
+		d.capacity = r.MessageRate / sent
+		d.splitAt = min(d.splitAt, d.capacity)
 		d.limit = fmt.Sprintf("message rate of about %.0f messages/s", r.MessageRate)
 	}
 
+	d.storage = fastest.Storage()
 	d.lagging = d.laggingGroup(d.within(runs, 1))
 	return d
+}
+
+// suggestedCounts returns every count that a gateway allows by default, and a few higher ones.
+func suggestedCounts(shards int) (counts []int) {
+	for n := shards; n <= defaultPartitionLimit; n += shards {
+		counts = append(counts, n)
+	}
+	for n := shards; n <= maxSuggested; n *= 2 {
+		if n > defaultPartitionLimit {
+			counts = append(counts, n)
+		}
+	}
+	return counts
+}
+
+// skippedCounts returns the counts that scale did not test.
+func skippedCounts(runs []*report.Run) (counts []int) {
+	for _, r := range runs {
+		counts = append(counts, r.Skipped...)
+	}
+	return counts
 }
 
 // known reports whether there are a rate and a limit to compare.
@@ -79,12 +108,30 @@ func (d *demand) utilization(partitions int) float64 {
 	return d.shares[partitions] * d.rate / d.capacity
 }
 
+// strain returns the load of the busiest partition as a fraction of the load that splits it, or 0 if that is unknown.
+func (d *demand) strain(partitions int) float64 {
+	if !d.known() {
+		return 0
+	}
+	return d.shares[partitions] * d.rate / d.splitAt
+}
+
+// fewest returns the lowest count from minPartitions that leaves a reserve before a split, or 0 if none does.
+func (d *demand) fewest(minPartitions int) int {
+	for _, n := range d.others {
+		if n >= minPartitions && d.strain(n) <= tightShare {
+			return n
+		}
+	}
+	return 0
+}
+
 // fits reports whether no partition is known to exceed its limit.
 func (d *demand) fits(partitions int) bool { return d.utilization(partitions) <= 1 }
 
-// within returns the runs whose busiest partition is not known to exceed a share of its limit.
-func (d *demand) within(runs []*report.Run, share float64) []*report.Run {
-	return slices.DeleteFunc(slices.Clone(runs), func(r *report.Run) bool { return d.utilization(r.Partitions) > share })
+// within returns the runs whose busiest partition is not known to exceed a strain.
+func (d *demand) within(runs []*report.Run, maxStrain float64) []*report.Run {
+	return slices.DeleteFunc(slices.Clone(runs), func(r *report.Run) bool { return d.strain(r.Partitions) > maxStrain })
 }
 
 // busiest returns a clause on the busiest partition.
@@ -121,19 +168,37 @@ func (d *demand) laggingGroup(runs []*report.Run) string {
 		"and the time to process and delete allows about %.1f of its %.1f messages/s.", maxRate, d.group.Messages)
 }
 
+// singleDeletes returns sentences on the rate at which a worker can drain one group if it confirms each message's delete
+// before it handles the next. It returns "" if the runs have no groups or no deletes.
+func (d *demand) singleDeletes(runs []*report.Run) string {
+	maxRate := 0.0
+	for _, r := range runs {
+		if ms := r.Calls["delete"].P50MS; ms > 0 {
+			maxRate = max(maxRate, 1/(r.Work/payload.Messages(r.Scenario)+ms/1000))
+		}
+	}
+	if d.group == nil || maxRate == 0 {
+		return ""
+	}
+
+	text := fmt.Sprintf("With one delete per message, a worker finishes at most about %.1f messages/s of one group.", maxRate)
+	if d.group.Messages > maxRate && d.lagging == "" {
+		text += " The busiest group gets more, so its worker must delete in batches."
+	}
+	return text
+}
+
 // advice says what to do about a load that fits into no tested count.
 func (d *demand) advice() string {
 	if hot := d.hotGroup(); hot != "" {
 		return hot
 	}
 
-	for _, n := range d.others {
-		if d.utilization(n) <= tightShare {
-			return fmt.Sprintf("Try --partitions %d, where %s.", n, d.busiest(n))
-		}
+	if n := d.fewest(1); n > 0 {
+		return fmt.Sprintf("Try --partitions %d, where %s.", n, d.busiest(n))
 	}
 
-	if d.group != nil && d.group.Messages > dominantShare*d.capacity {
+	if d.group != nil && d.group.Messages > dominantShare*d.splitAt {
 		return fmt.Sprintf("One group almost fills a partition, so more partitions hardly help: it needs %.0f%% of the %s.", 100*d.group.Messages/d.capacity, d.limit)
 	}
 	return fmt.Sprintf("Even %d partitions would leave no reserve.", maxSuggested)
@@ -145,9 +210,4 @@ func offered(r *report.Run) float64 {
 		return 0
 	}
 	return r.Rate * payload.Messages(r.Scenario)
-}
-
-// messageBytes returns what the mean message of a run costs of the write speed.
-func messageBytes(r *report.Run) float64 {
-	return payload.MeanBody(r.BodyLeast, r.BodyBytes) + payload.MetadataBytes(r.FIFO)
 }

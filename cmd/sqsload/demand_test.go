@@ -29,20 +29,22 @@ func TestSizingJudgesTheBusiestPartition(t *testing.T) {
 		runs                []*report.Run
 		conclusion, warning string
 	}{
-		"even":               {skewed(0, 1024, 1000, 4, 8), "is 4.", ""},
-		"uneven":             {skewed(1, 1024, 1000, 4, 8), "is 8.", "Warning"},
+		"even":               {skewed(0, 700, 1000, 4, 8), "is 4.", ""},
+		"would split":        {skewed(0, 1024, 1000, 4, 8), "is 8.", ""},
+		"all would split":    {skewed(0, 1024, 1000, 4), "without a split. Try --partitions 5,", ""},
+		"uneven":             {skewed(1, 950, 1000, 4, 8), "is 8.", "Warning"},
 		"burst":              {skewed(0, 100, 2800, 1, 2), "is 2.", "107% of its message rate of about 2800 messages/s. Only the burst allowance"},
-		"no reserve":         {skewed(0, 100, 3050, 1, 2), "is 2.", "of 1 has almost no reserve"},
-		"no alternative":     {skewed(0, 100, 3050, 1), "is 1.", "of 1 has almost no reserve"},
+		"no reserve":         {skewed(0, 50, 3050, 1, 2), "is 2.", "of 1 has almost no reserve"},
+		"no alternative":     {skewed(0, 50, 3050, 1), "is 1.", "of 1 has almost no reserve"},
 		"almost full":        {skewed(2, 100, 1880, 2), "more partitions hardly help: it needs 97%", "burst allowance"},
-		"too few":            {skewed(0, 1024, 1000, 1), "Try --partitions 4,", "does not enforce the quota"},
+		"too few":            {skewed(0, 1024, 1000, 1), "Try --partitions 5,", "does not enforce the quota"},
 		"a group's bytes":    {skewed(2, 1024, 0, 8), "more partitions cannot help: it needs 213% of the write speed of 1 MiB/s.", "took 2.3 times"},
 		"a group's messages": {skewed(2, 100, 1700, 8), "more partitions cannot help: it needs 107% of the message rate", "burst allowance"},
 	} {
 		s := (&scaleCommand{Target: 3000, P99: time.Second}).summarize(tc.runs)
 		recommended := strings.HasPrefix(tc.conclusion, "is ")
-		if !strings.Contains(s.Conclusion, tc.conclusion) || (s.Attributes != "") != recommended {
-			t.Errorf("%s: %q with %q, want %q", name, s.Conclusion, s.Attributes, tc.conclusion)
+		if !strings.Contains(s.Conclusion, tc.conclusion) || (s.Commands != "") != recommended {
+			t.Errorf("%s: %q with %q, want %q", name, s.Conclusion, s.Commands, tc.conclusion)
 		}
 		if !strings.Contains(s.Warning, tc.warning) || (s.Warning == "") != (tc.warning == "") {
 			t.Errorf("%s: the warning is %q, want %q", name, s.Warning, tc.warning)
@@ -69,8 +71,8 @@ func TestGroupThatReceiversCannotKeepUpWith(t *testing.T) {
 		runs[0].Calls["delete"] = report.Call{P50MS: 150}
 
 		s := (&scaleCommand{Target: 3000, P99: time.Second}).summarize(runs)
-		if (s.Attributes == "") != want || strings.Contains(s.Conclusion, "40.0 of its 48.5 messages/s") != want {
-			t.Errorf("%g s of work: %q with %q", work, s.Conclusion, s.Attributes)
+		if (s.Commands == "") != want || strings.Contains(s.Conclusion, "40.0 of its 48.5 messages/s") != want {
+			t.Errorf("%g s of work: %q with %q", work, s.Conclusion, s.Commands)
 		}
 	}
 }
@@ -85,6 +87,8 @@ func TestRoomToGrow(t *testing.T) {
 
 func TestReportRendersScale(t *testing.T) {
 	runs := skewed(0.8, 100, 1000, 2, 8)
+	runs[1].Skipped = []int{1}
+	runs[1].Check = []string{"sqsload run"}
 	runs[0].BusiestGroup = newDemand(runs).group
 	want, err := (&scaleCommand{Target: 3000, P99: time.Second}).summarize(runs).Render()
 	if err != nil {
@@ -115,6 +119,7 @@ func TestRestoreScaleRejectsOtherLists(t *testing.T) {
 	for want, r := range map[string]*report.Run{
 		"sqsload ramp --html": {Partitions: 1, Overall: &report.Result{}},
 		"groups":              {Partitions: 1, Groups: 1 << 30},
+		"1000000 partitions":  {Partitions: 1, Skipped: []int{1 << 30}},
 		"partitions":          {Partitions: 1 << 30},
 	} {
 		if _, err := restoreScale([]*report.Run{r}); err == nil || !strings.Contains(err.Error(), want) {

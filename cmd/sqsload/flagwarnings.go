@@ -25,10 +25,8 @@ func printFlagWarnings(out io.Writer, line *kong.Context) {
 	}
 
 	given := map[string]bool{}
-	for _, element := range line.Path {
-		if element.Flag != nil {
-			given[element.Flag.Name] = true
-		}
+	for _, flag := range givenFlags(line) {
+		given[flag.Name] = true
 	}
 
 	for _, warning := range command.flagWarnings(given) {
@@ -37,8 +35,11 @@ func printFlagWarnings(out io.Writer, line *kong.Context) {
 }
 
 func (f *loadFlags) flagWarnings(given map[string]bool) (out []string) {
+	if given["body"] && given["body-file"] {
+		out = append(out, "--body has no effect with --body-file")
+	}
 	if f.Scenario != load.Send && f.Scenario != load.SendBatch {
-		return nil
+		return out
 	}
 
 	for _, name := range []string{"fail", "work", "wait"} {
@@ -49,31 +50,46 @@ func (f *loadFlags) flagWarnings(given map[string]bool) (out []string) {
 	return out
 }
 
-func (c *runCommand) flagWarnings(given map[string]bool) []string {
-	out := c.loadFlags.flagWarnings(given)
-	if c.Scenario != load.Mixed {
+// topicWarnings returns the warnings of both sets of flags.
+func (f *mixedFlags) topicWarnings(l *loadFlags, given map[string]bool) []string {
+	out := l.flagWarnings(given)
+	if given["topic-share"] {
+		return out
+	}
+	if l.Scenario != load.Mixed {
 		if given["topic-codecs"] {
-			out = append(out, "--topic-codecs has no effect without --scenario mixed")
+			out = append(out, "--topic-codecs has no effect without --topic-share or --scenario mixed")
 		}
 		return out
 	}
 
-	if c.Messages > 0 {
+	if l.Messages > 0 {
 		out = append(out, "--messages counts SQS sends and Topic API writes together, so the load may end during --warmup, or before every topic writer has written")
 	}
 
-	chosen := c.Writers > 0 || (c.Writers == 0 && c.Readers > 0)
-	if given["topic-codecs"] && chosen && c.Writers < len(c.Codecs) {
-		unused := strings.Join(c.Codecs[c.Writers:], ", ")
-		out = append(out, fmt.Sprintf("--topic-codecs: no writer is left for %s; use --topic-writers %d", unused, len(c.Codecs)))
+	chosen := f.Writers > 0 || (f.Writers == 0 && f.Readers > 0)
+	if given["topic-codecs"] && chosen && f.Writers < len(f.Codecs) {
+		unused := strings.Join(f.Codecs[f.Writers:], ", ")
+		out = append(out, fmt.Sprintf("--topic-codecs: no writer is left for %s; use --topic-writers %d", unused, len(f.Codecs)))
 	}
 	return out
 }
 
+func (c *runCommand) flagWarnings(given map[string]bool) []string {
+	return c.topicWarnings(&c.loadFlags, given)
+}
+
+func (c *rampCommand) flagWarnings(given map[string]bool) []string {
+	return c.topicWarnings(&c.loadFlags, given)
+}
+
 func (c *scaleCommand) flagWarnings(given map[string]bool) []string {
-	out := c.loadFlags.flagWarnings(given)
+	out := c.topicWarnings(&c.loadFlags, given)
 	if given["p99"] && c.Target == 0 && !c.FailOnMiss {
 		out = append(out, "--p99 has no effect without --target or --fail-on-miss")
+	}
+	if c.Scenario == load.Mixed && c.Target != 0 && !given["topic-share"] {
+		out = append(out, "without --topic-share, scenario mixed sends almost all messages through SQS")
 	}
 	return out
 }

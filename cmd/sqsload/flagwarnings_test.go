@@ -16,6 +16,8 @@ func TestFlagWarnings(t *testing.T) {
 		"run --scenario mixed --messages 200":                            "--messages counts",
 		"run --scenario mixed --topic-codecs raw,gzip,zstd":              "",
 		"run --scenario mixed --topic-codecs raw,zstd --topic-writers 1": "no writer is left for zstd",
+		"ramp --topic-share 1 --topic-codecs zstd":                       "",
+		"scale --scenario mixed --target 5":                              "almost all messages through SQS",
 		"scale --rate 5":                                                 "",
 		"scale --rate 5 --p99 200ms":                                     "--p99 has no effect",
 		"scale --target 5 --p99 1s":                                      "",

@@ -2,16 +2,14 @@ package main
 
 import (
 	"fmt"
-	"slices"
 
 	"sqsgate/cmd/sqsload/internal/course"
-	"sqsgate/cmd/sqsload/internal/page"
 	"sqsgate/cmd/sqsload/report"
 )
 
 // grownAdvice returns sentences on how to create a queue that carries a load from its start, if the run's queue had to
-// grow for that load. held may be nil.
-func grownAdvice(r *report.Run, held *course.Hold) []string {
+// grow for that load. held may be nil, and endpoints may be empty.
+func grownAdvice(r *report.Run, held *course.Hold, endpoints string) []string {
 	if held == nil || held.Final <= held.Initial || offered(r) == 0 {
 		return nil
 	}
@@ -32,24 +30,14 @@ func grownAdvice(r *report.Run, held *course.Hold) []string {
 	d := newDemand([]*report.Run{&sized})
 
 	// A server that does not enforce the write speed holds the rate with too few partitions.
-	counts := append([]int{settled}, d.others...)
-	i := slices.IndexFunc(counts, func(n int) bool { return n >= settled && d.utilization(n) <= tightShare })
-	if i < 0 {
+	if d.strain(settled) > tightShare {
+		sized.Partitions = d.fewest(settled)
+	}
+	if sized.Partitions == 0 {
 		return []string{d.advice()}
 	}
-	sized.Partitions = counts[i]
 
-	var s page.Scale
-	recommend(&s, d, &sized)
-	if r.WriteSpeed > 0 {
-		s.Attributes += fmt.Sprintf(",YdbPartitionWriteSpeedBytes=%d", r.WriteSpeed)
-	}
-
-	name := "NAME"
-	if r.FIFO {
-		name += ".fifo"
-	}
-	return append(s.Findings,
+	return append(d.remarks(&sized),
 		fmt.Sprintf("To carry this load from the start, create the queue with %d partitions:", sized.Partitions),
-		fmt.Sprintf("aws sqs create-queue --queue-name %s --attributes %s", name, s.Attributes))
+		createCommand(&sized, endpoints, ""))
 }

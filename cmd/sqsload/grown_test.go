@@ -15,7 +15,7 @@ func grownRun(counts ...int) *report.Run {
 	r := throttledFor(5, 1)
 	r.FIFO = false
 	r.Rate = 300
-	r.BodyBytes = 920
+	r.BodyBytes = 800
 	for i := range r.Series.Points[5:] {
 		count := counts[min(i/3, len(counts)-1)]
 		r.Series.Points[5+i].Partitions = slices.Repeat([]series.Share{{Active: true}}, count)
@@ -39,7 +39,11 @@ func TestVerdictNamesACountThatCarriesTheLoad(t *testing.T) {
 		"shards":          {counts: []int{6}, settled: 6, change: func(r *report.Run) { r.Shards = 4 }, want: "YdbMinActivePartitions=8,"},
 		"write speed is not enforced": {
 			counts: []int{2}, settled: 2, change: func(r *report.Run) { r.WriteSpeed = 500_000 },
-			want: "YdbMinActivePartitions=8,YdbMaxActivePartitions=16,YdbPartitionWriteSpeedBytes=500000",
+			want: "YdbMinActivePartitions=7,YdbMaxActivePartitions=14,YdbPartitionWriteSpeedBytes=500000",
+		},
+		"would split again": {
+			counts: []int{4}, settled: 4, change: func(r *report.Run) { r.BodyBytes = 1120 },
+			want: "YdbMinActivePartitions=5,",
 		},
 		"FIFO": {
 			counts: []int{4}, settled: 4, change: func(r *report.Run) { r.FIFO = true },

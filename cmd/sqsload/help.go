@@ -12,14 +12,14 @@ func flagGroups() []kong.Group {
 		{Key: "receivers", Title: "Receivers:"},
 		{Key: "output", Title: "Output:"},
 		{Key: "topic", Title: "Partition statistics and Topic API:"},
-		{Key: "mixed", Title: "Mixed scenario:"},
+		{Key: "mixed", Title: "Topic API clients:"},
 		{Key: "ramp", Title: "Ramp:"},
 		{Key: "sizing", Title: "Sizing:"},
 		{Key: "sides", Title: "Comparison:"},
 	}
 }
 
-const scenarioHelp = `Scenarios:
+const sqsScenarioHelp = `Scenarios:
 
 	send         send one message
 	send-batch   send ten messages
@@ -28,7 +28,9 @@ const scenarioHelp = `Scenarios:
 	drain        prefill, then receive and delete until the queue is empty
 	backlog      prefill, then send ten, and receive and delete twenty
 	hotkey       cycle on a FIFO queue with a hot group, timed separately
-	mixed        send ten, and receive and delete twenty, while Topic API
+`
+
+const scenarioHelp = sqsScenarioHelp + `	mixed        send ten, and receive and delete twenty, while Topic API
 	             clients write and read the topic (requires --topic)
 
 `
@@ -50,13 +52,16 @@ func (*scaleCommand) Help() string {
 
 A count meets the bounds if it achieves 95% of --target or --rate within --p99, and at most one call in 1000 fails. A count that may have missed only because of a pause is repeated once. With --fail-on-miss, the command misses if no count meets the bounds.
 
-A count is recommended only if the p99 from send to receive is also within --p99, and its busiest partition stays within the write speed and the FIFO message rate. To measure that rate, one more queue gets small messages at up to ten times the target, for 8 to 30 seconds.
+With --target, the highest count runs first, and shows what a message costs. Lower counts are skipped if their busiest partition would split, at 80% of the write speed or at the FIFO message rate. A count is recommended only if it would not split, and the p99 from send to receive is also within --p99. To measure the message rate, one more queue gets small messages at up to ten times the target, for 8 to 30 seconds.
 
 ` + scenarioHelp + `Examples:
 
 	sqsload scale --endpoint http://127.0.0.1:9324 --partitions 1,4
 	sqsload scale --endpoint http://127.0.0.1:9324 --fifo --target 1500
-	sqsload scale --endpoint 127.0.0.1:9324 --fifo --skew 0.8 --target 1500`
+	sqsload scale --endpoint 127.0.0.1:9324 --fifo --skew 0.8 --target 1500
+	sqsload scale --endpoint 127.0.0.1:9324 --topic grpc://127.0.0.1:2136/local \
+	  --scenario cycle-batch --target 3000 --body-file events.jsonl \
+	  --topic-share 100% --topic-codecs zstd`
 }
 
 // Help returns the details and examples for --help.
@@ -84,7 +89,8 @@ func (*rampCommand) Help() string {
 func (*compareCommand) Help() string {
 	return `Name exactly two sides with --server or --endpoint. Servers are ordered before endpoints. Each ratio is the second side divided by the first.
 
-` + scenarioHelp + `Examples:
+` + sqsScenarioHelp + `
+Examples:
 
 	sqsload compare --server old=old/sqsgate --server new=bin/sqsgate
 	sqsload compare --server a=bin/sqsgate --endpoint b=http://127.0.0.1:9324`

@@ -27,8 +27,8 @@ func TestScaleDoesNotRecommendLateDeliveries(t *testing.T) {
 
 	r := delivering(4, 9000)
 	only := c.summarize([]*report.Run{r})
-	if !strings.HasSuffix(only.Conclusion, "at most 1s."+cause) || only.Attributes != "" {
-		t.Errorf("%s\n%s", only.Conclusion, only.Attributes)
+	if !strings.HasSuffix(only.Conclusion, "at most 1s."+cause) || only.Commands != "" {
+		t.Errorf("%s\n%s", only.Conclusion, only.Commands)
 	}
 	if !r.Result.Passed || !r.Overall.Passed {
 		t.Errorf("late deliveries failed the run: %+v, %+v", r.Result, r.Overall)

@@ -35,10 +35,10 @@ const (
 
 // probe stores the message rate of a FIFO partition in the runs of a load with a rate. The limit must be
 // measured, because both the gateway and the cluster have one, and no attribute states either.
-// A failed probe only leaves a note, unless the command was interrupted.
+// The limit applies only to sends through SQS. A failed probe only leaves a note, unless the command was interrupted.
 func (c *scaleCommand) probe(ctx context.Context, s *cli.Streams, o load.Options, runs []*report.Run) error {
 	last := runs[len(runs)-1]
-	if !last.FIFO || offered(last) == 0 || last.WriteSpeed == 0 || last.Cut != "" {
+	if !last.FIFO || offered(last) == 0 || last.TopicShare() == 1 || last.WriteSpeed == 0 || last.Cut != "" {
 		return nil
 	}
 
@@ -62,7 +62,7 @@ func (c *scaleCommand) probe(ctx context.Context, s *cli.Streams, o load.Options
 
 // probeOptions returns a load of small messages that exceeds any message rate that could limit r.
 func probeOptions(o load.Options, r *report.Run) load.Options {
-	needed := min(offered(r), float64(r.WriteSpeed)/messageBytes(r))
+	needed := min(offered(r), float64(r.WriteSpeed)/r.StoredBytes()) * (1 - r.TopicShare())
 	rate := min(max(probeFactor*needed, usualProbeRate), maxProbeFactor*needed)
 	rate = max(rate, minProbeRate)
 

@@ -1,22 +1,59 @@
 package main
 
-import "sqsgate/cmd/sqsload/load"
+import (
+	"fmt"
+	"strconv"
+	"strings"
 
-// mixedFlags configure the mixed scenario.
+	"sqsgate/cmd/sqsload/load"
+)
+
+// mixedFlags configure the Topic API clients of a load.
 type mixedFlags struct {
-	Writers   int      `group:"mixed" name:"topic-writers" default:"0" help:"Number of Topic API writers. If writers and readers are both 0, two readers run, and one writer for each codec, but at least two."`
-	Readers   int      `group:"mixed" name:"topic-readers" default:"0" help:"Number of Topic API readers."`
-	Consumers int      `group:"mixed" name:"topic-consumers" default:"0" help:"Number of topic consumers that the readers share; 0 means 1. Each consumer gets every message."`
+	Share     share    `group:"mixed" name:"topic-share" placeholder:"SHARE" help:"Share of the sends that go through the Topic API instead of SQS, such as 100% or 0.25. It applies to every scenario, and requires --topic."`
 	Codecs    []string `group:"mixed" name:"topic-codecs" default:"raw" help:"Codecs to assign to the writers in turn: raw, gzip, zstd."`
+	Writers   int      `group:"mixed" name:"topic-writers" default:"0" help:"In mixed without --topic-share, the number of separate Topic API writers. If writers and readers are both 0, two readers run, and one writer for each codec, but at least two."`
+	Readers   int      `group:"mixed" name:"topic-readers" default:"0" help:"In mixed, the number of Topic API readers."`
+	Consumers int      `group:"mixed" name:"topic-consumers" default:"0" help:"In mixed, the number of topic consumers that the readers share; 0 means 1. Each consumer gets every message."`
 }
 
-// mix copies the flags to o, and gives the load access to the topic if from is a Topic API connection.
+// mix copies the flags to o, and gives the load its partition statistics. If from is a Topic API connection, the load
+// also gets access to the topic. from may be nil.
 func (f *mixedFlags) mix(o *load.Options, from partitions) {
+	o.TopicShare = f.Share.fraction
 	o.TopicWriters = f.Writers
 	o.TopicReaders = f.Readers
 	o.Consumers = f.Consumers
 	o.Codecs = f.Codecs
+	if from != nil {
+		o.Source = from.Source
+	}
 	if topics, ok := from.(load.Topics); ok {
 		o.Topics = topics
 	}
 }
+
+// share is a part of a whole, written as 25% or 0.25.
+type share struct {
+	text     string
+	fraction *float64 // nil if the flag is not given
+}
+
+// UnmarshalText reads a share.
+func (s *share) UnmarshalText(text []byte) error {
+	number, isPercentage := strings.CutSuffix(string(text), "%")
+	fraction, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
+	if isPercentage {
+		fraction /= 100
+	}
+
+	inRange := fraction >= 0 && fraction <= 1
+	if err != nil || !inRange {
+		return fmt.Errorf("%q: want 0%% to 100%%, or a fraction from 0 to 1", text)
+	}
+	*s = share{string(text), &fraction}
+	return nil
+}
+
+// String returns the share as it was written.
+func (s share) String() string { return s.text }

@@ -16,6 +16,7 @@ type rampCommand struct {
 	endpointFlag
 	loadFlags
 	topicFlags
+	mixedFlags
 	Partitions []int         `group:"ramp" default:"0" help:"Partition counts, each of which gets its own ramp (sqsgate only); 0 means the server's default."`
 	From       float64       `group:"ramp" default:"100" help:"Initial rate in operations per second."`
 	Factor     float64       `group:"ramp" default:"1.5" help:"Factor by which each step multiplies the rate."`
@@ -44,8 +45,8 @@ func (c *rampCommand) Run(ctx context.Context, s *cli.Streams) error {
 	}
 	if partitions != nil {
 		defer partitions.Close()
-		o.Source = partitions.Source
 	}
+	c.mix(&o, partitions)
 
 	var ramps []ramp
 	var broken error

@@ -35,6 +35,7 @@ type loadFlags struct {
 	Scenario    load.Scenario `group:"load" enum:"send,send-batch,cycle,cycle-batch,drain,backlog,hotkey,mixed" default:"cycle" help:"Operation that each connection repeats; see the scenarios above."`
 	Connections int           `group:"load" default:"0" help:"Number of connections. Each has one request in flight. 0 means 64, and a load with a rate adds what it needs, up to 1024."`
 	Body        sizes         `group:"load" default:"1KiB" help:"Message body size, or a range such as 100B..64KiB. Sizes in a range are distributed log-uniformly."`
+	BodyFile    bodyFile      `group:"load" placeholder:"FILE" help:"File with one JSON message body on each line, to send instead of random letters. A header of about 55 bytes overwrites the start of each body."`
 	Duration    time.Duration `group:"load" default:"10s" help:"Duration of the measurement. The drain scenario ends earlier if the queue is empty."`
 	Warmup      time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before the measurement."`
 	Rate        float64       `group:"load" default:"0" help:"Target operations per second over all connections of this process. The schedule does not wait for slow responses. 0 means as fast as possible."`
@@ -46,6 +47,7 @@ type loadFlags struct {
 	Shards int  `group:"queue" default:"0" help:"Number of shards of a new queue, which spread it over several gateways (sqsgate only). --partitions must be a multiple of it."`
 	Groups int  `group:"queue" default:"0" help:"Number of message groups in a FIFO queue; 0 means 1000."`
 	skewFlag
+	WriteSpeed cli.Size      `group:"queue" default:"0" help:"Write speed of each partition of a new queue, in bytes per second, such as 2MiB (sqsgate only); 0 means the server's default."`
 	Visibility time.Duration `group:"queue" default:"30s" help:"Visibility timeout of the queue."`
 
 	Fail float64       `group:"receivers" default:"0" help:"Fraction of received messages to leave undeleted, such as 0.01. This simulates a failing consumer."`
@@ -76,6 +78,7 @@ func (f *loadFlags) options(at string) (load.Options, error) {
 		Connections: f.Connections,
 		BodyBytes:   f.Body.maxBytes,
 		BodyLeast:   f.Body.minBytes,
+		Lines:       f.BodyFile.lines,
 		Warmup:      f.Warmup,
 		Duration:    f.Duration,
 		Rate:        f.Rate,
@@ -88,6 +91,7 @@ func (f *loadFlags) options(at string) (load.Options, error) {
 		Timeout:     f.Timeout,
 		Queues:      f.Queues,
 		Shards:      f.Shards,
+		WriteSpeed:  int64(f.WriteSpeed),
 		Work:        f.Work,
 		Wait:        f.Wait,
 		Seed:        f.Seed,
@@ -147,7 +151,6 @@ func (c *runCommand) Run(ctx context.Context, s *cli.Streams) error {
 	}
 	if partitions != nil {
 		defer partitions.Close()
-		o.Source = partitions.Source
 	}
 	c.mix(&o, partitions)
 	if err := errors.Join(report.Writable(c.Report), report.Writable(c.HTML)); err != nil {

@@ -65,9 +65,14 @@ func checkScaleSize(runs []*report.Run) error {
 		return fmt.Errorf("the report has more than %d queues or %d groups", maxReportQueues, maxReportGroups)
 	}
 
-	left := maxReportPartitions
+	counts := skippedCounts(runs)
 	for _, r := range runs {
-		left -= r.Partitions
+		counts = append(counts, r.Partitions)
+	}
+
+	left := maxReportPartitions
+	for _, n := range counts {
+		left -= max(n, 0)
 		if left < 0 {
 			return fmt.Errorf("the report has more than %d partitions", maxReportPartitions)
 		}

@@ -29,6 +29,14 @@ func (s *sizes) UnmarshalText(text []byte) error {
 	return nil
 }
 
+// String returns the sizes in the syntax of the flag.
+func (s sizes) String() string {
+	if s.minBytes == s.maxBytes {
+		return fmt.Sprintf("%dB", s.maxBytes)
+	}
+	return fmt.Sprintf("%dB..%dB", s.minBytes, s.maxBytes)
+}
+
 // instance parses I/N. It returns zeros for an empty text, which means a single process.
 func instance(text string) (i, n int, err error) {
 	if text == "" {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 
@@ -30,7 +31,8 @@ const (
 // summarize builds what scale prints and draws, and stores the overall verdict. There is at least one run.
 func (c *scaleCommand) summarize(runs []*report.Run) *page.Scale {
 	d := newDemand(runs)
-	s := &page.Scale{Runs: runs, Table: c.table(runs, d), Target: d.rate, Conclusion: cmp.Or(d.hotGroup(), d.lagging), Findings: sentences(d.group.String())}
+	s := &page.Scale{Runs: runs, Table: c.table(runs, d), Target: d.rate, Conclusion: cmp.Or(d.hotGroup(), d.lagging)}
+	s.Findings = sentences(d.group.String(), d.singleDeletes(runs), d.storage)
 	if d.known() {
 		s.Utilization = d.utilization
 	}
@@ -75,8 +77,10 @@ func fewestPartitions(runs []*report.Run) *report.Run {
 	if len(runs) == 0 {
 		return nil
 	}
-	return slices.MinFunc(runs, func(a, b *report.Run) int { return cmp.Compare(a.Partitions, b.Partitions) })
+	return slices.MinFunc(runs, byPartitions)
 }
+
+func byPartitions(a, b *report.Run) int { return cmp.Compare(a.Partitions, b.Partitions) }
 
 // sentences returns those that are not empty.
 func sentences(all ...string) []string {
@@ -93,11 +97,12 @@ func (c *scaleCommand) conclude(s *page.Scale, d *demand, smallest *report.Run, 
 		s.Conclusion = fmt.Sprintf("No tested partition count sustains %s. %s", goal, d.lagging)
 	case smallest != nil:
 		s.Conclusion = fmt.Sprintf("The smallest tested partition count that sustains %s is %d.", goal, smallest.Partitions)
-		recommend(s, d, smallest)
-	case s.Runs[len(s.Runs)-1].Cut != "":
+		s.Findings = append(s.Findings, d.remarks(smallest)...)
+		s.Commands = c.commands(smallest)
+	case slices.ContainsFunc(s.Runs, func(r *report.Run) bool { return r.Cut != "" }):
 		s.Conclusion = fmt.Sprintf("The test was aborted before it found a partition count that sustains %s.", goal)
 	case anyPassed:
-		s.Conclusion = fmt.Sprintf("No tested partition count sustains %s within the limits of a partition.", goal)
+		s.Conclusion = fmt.Sprintf("No tested partition count sustains %s without a split.", goal)
 	default:
 		s.Conclusion = fmt.Sprintf("No tested partition count sustains %s.", goal)
 	}
@@ -107,18 +112,28 @@ func (c *scaleCommand) conclude(s *page.Scale, d *demand, smallest *report.Run, 
 	}
 }
 
-// recommend adds the attributes of a run's queue, and what a user must know about them.
-func recommend(s *page.Scale, d *demand, r *report.Run) {
-	s.Attributes = queueAttributes(r)
+// commands returns lines on how to create the queue of a run, and how to check it.
+func (c *scaleCommand) commands(r *report.Run) string {
+	lines := []string{"Create the queue:", createCommand(r, r.Endpoint, c.TrustFile)}
+	if len(r.Check) > 0 { // The reports of earlier releases lack it.
+		lines = append(lines, "Check the answer on a temporary queue that may split:")
+		lines = append(lines, r.Check...)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// remarks returns sentences on what a user must know about the queue of a run.
+func (d *demand) remarks(r *report.Run) (out []string) {
 	if d.known() {
-		s.Findings = append(s.Findings, fmt.Sprintf("With a partition count of %d, %s.", r.Partitions, d.busiest(r.Partitions)))
+		out = append(out, fmt.Sprintf("With a partition count of %d, %s.", r.Partitions, d.busiest(r.Partitions)))
 	}
 	if r.Skew > 0 && r.Partitions > 1 {
-		s.Findings = append(s.Findings, "Other group IDs can put more busy groups on one partition, which must then split.")
+		out = append(out, "Other group IDs can put more busy groups on one partition, which must then split.")
 	}
 	if maxPartitions := roomToGrow(r); maxPartitions > defaultPartitionLimit {
-		s.Findings = append(s.Findings, fmt.Sprintf("The attributes need a limits.partitions_per_queue of at least %d.", maxPartitions))
+		out = append(out, fmt.Sprintf("The attributes need a limits.partitions_per_queue of at least %d.", maxPartitions))
 	}
+	return out
 }
 
 // pauseWarning returns a warning if a count below the smallest that sustains the target may have missed it only in a pause.
@@ -167,6 +182,9 @@ func queueAttributes(r *report.Run) string {
 	if r.Shards > 0 && r.FIFO {
 		attributes += ",DeduplicationScope=messageGroup"
 	}
+	if r.WriteSpeed > 0 {
+		attributes += fmt.Sprintf(",YdbPartitionWriteSpeedBytes=%d", r.WriteSpeed)
+	}
 	return attributes
 }
 
@@ -178,23 +196,34 @@ func (c *scaleCommand) result(r *report.Run, d *demand) string {
 		return shortfall
 	case nothingCompleted(r):
 		return "nothing completed"
-	case !d.fits(r.Partitions):
-		return "over the limit"
+	case d.strain(r.Partitions) > 1:
+		return d.overload(r.Partitions)
 	case d.lagging != "":
 		return "group falls behind"
 	case late(r):
 		return lateResult
-	case d.utilization(r.Partitions) > tightShare:
+	case d.strain(r.Partitions) > tightShare:
 		return "no reserve"
 	}
 	return "ok"
 }
 
-// table returns the headings and a row for each run.
+// overload says in a few words why a count is too low.
+func (d *demand) overload(partitions int) string {
+	if d.fits(partitions) {
+		return "would split"
+	}
+	return "over the limit"
+}
+
+// table returns the headings, and a row for each skipped count and each run.
 func (c *scaleCommand) table(runs []*report.Run, d *demand) [][]string {
 	rows := [][]string{{"partitions", "messages/s", "p99 ms", "result", "ratio to first", "client us/call", "errors", "violations", "connections"}}
 	if d.known() {
 		rows[0] = append(rows[0], "busiest partition")
+		for _, n := range slices.Sorted(slices.Values(skippedCounts(runs))) {
+			rows = append(rows, []string{strconv.Itoa(n), "-", "-", "skipped: " + d.overload(n), "-", "-", "-", "-", "-", d.percentage(n)})
+		}
 	}
 
 	for _, r := range runs {
@@ -212,11 +241,15 @@ func (c *scaleCommand) table(runs []*report.Run, d *demand) [][]string {
 		row := fmt.Sprintf("%d\t%.0f\t%.1f\t%s\t%.2f\t%.1f\t%d\t%d\t%d", r.Partitions, r.Figure(), r.Operation().P99MS, result,
 			ratio, r.Client.CPUMicrosPerCall, r.TotalErrors(), r.Broken(), connections)
 		if d.known() {
-			row += fmt.Sprintf("\t%.0f%% of limit", 100*d.utilization(r.Partitions))
+			row += "\t" + d.percentage(r.Partitions)
 		}
 		rows = append(rows, strings.Split(row, "\t"))
 	}
 	return rows
+}
+
+func (d *demand) percentage(partitions int) string {
+	return fmt.Sprintf("%.0f%% of limit", 100*d.utilization(partitions))
 }
 
 // printScale prints the verdicts of the runs that fell short, the table, and then the conclusion.
@@ -233,8 +266,8 @@ func printScale(out io.Writer, s *page.Scale) error {
 			fmt.Fprintf(&b, "\n%s\n", line)
 		}
 	}
-	if s.Attributes != "" {
-		fmt.Fprintf(&b, "Create the queue with --attributes %s\n", s.Attributes)
+	if s.Commands != "" {
+		fmt.Fprintf(&b, "\n%s\n", s.Commands)
 	}
 
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)

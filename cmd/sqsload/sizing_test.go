@@ -10,12 +10,12 @@ import (
 	"sqsgate/cmd/sqsload/report"
 )
 
-// sized is a run with a target of 3,000 messages of 1 KiB per second.
+// sized is a run with a target of 3,000 messages of 800 bytes per second.
 func sized(partitions int, perSecond, p99 float64) *report.Run {
 	send := report.Call{Messages: int64(10 * perSecond), MessagesPerSecond: perSecond, CallsPerSecond: perSecond / 10, P99MS: p99}
 	return &report.Run{
-		Kind: report.Kind, Version: report.Version, Scenario: "life-batch",
-		Partitions: partitions, Most: partitions, FIFO: true, Rate: 300, BodyBytes: 1024, WriteSpeed: 1 << 20, Checked: true,
+		Kind: report.Kind, Version: report.Version, Scenario: "life-batch", Endpoint: "http://a:1,http://b:1",
+		Partitions: partitions, Most: partitions, FIFO: true, Rate: 300, BodyBytes: 800, WriteSpeed: 1 << 20, Checked: true,
 		Operations:  &report.Operations{Target: 300, Due: 3000, Completed: 3000, Achieved: int64(perSecond)},
 		Measurement: report.Measurement{Seconds: 10, Calls: map[string]report.Call{"send": send, "receive": send, "life": send}},
 	}
@@ -35,11 +35,12 @@ func TestSizing(t *testing.T) {
 	}{
 		{
 			runs: []*report.Run{sized(8, 3000, 10), sized(2, 1900, 10), sized(3, 3000, 101), sized(4, 3000, 99)},
-			end:  "is 4.\nCreate the queue with --attributes FifoQueue=true,YdbMinActivePartitions=4,YdbMaxActivePartitions=16\n",
+			end: "is 4.\n\nCreate the queue:\naws sqs create-queue --queue-name NAME.fifo --attributes " +
+				"FifoQueue=true,YdbMinActivePartitions=4,YdbMaxActivePartitions=16,YdbPartitionWriteSpeedBytes=1048576 --endpoint-url http://a:1\n",
 		},
 		{runs: []*report.Run{noisy}, end: "may explain a missed p99.\n\nNo tested partition count sustains 3000 messages/s with a p99 of at most 100ms.\n"},
 		{runs: []*report.Run{lossy}, end: "No tested partition count sustains 3000 messages/s with a p99 of at most 100ms.\n"},
-		{runs: []*report.Run{sized(2, 3000, 10)}, end: "Try --partitions 4, where the busiest partition gets 88% of its write speed of 1 MiB/s.\n", warned: true},
+		{runs: []*report.Run{sized(2, 3000, 10)}, end: "Try --partitions 4, where the busiest partition gets 72% of its write speed of 1 MiB/s.\n", warned: true},
 	} {
 		var out strings.Builder
 		err := printScale(&out, c.summarize(tc.runs))

@@ -16,7 +16,7 @@ import (
 
 // topicFlags select the source of partition statistics.
 type topicFlags struct {
-	Topic        string `group:"topic" placeholder:"ADDRESS" help:"Topic API address, grpc[s]://host:port/database. Used for partition statistics and the mixed scenario."`
+	Topic        string `group:"topic" placeholder:"ADDRESS" help:"Topic API address, grpc[s]://host:port/database. Used for partition statistics, --topic-share and the mixed scenario."`
 	Admin        string `group:"topic" name:"admin" placeholder:"URL" help:"URL or HOST:PORT of the gateway's admin port. Used for partition statistics if --topic is not set. Without either, partitions are not shown."`
 	AdminToken   string `group:"topic" name:"admin-token-file" env:"SQSGATE_ADMIN_TOKEN_FILE" type:"path" placeholder:"FILE" help:"File that contains the bearer token for the admin port. Default: the token in $SQSGATE_ADMIN_TOKEN."`
 	Root         string `group:"topic" name:"topic-root" placeholder:"PATH" help:"Directory of the queues' topics, relative to the database. Must match the gateway's --queue-root."`

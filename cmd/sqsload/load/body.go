@@ -22,10 +22,14 @@ const bodyPrefix = "sqsload/"
 // The filler is random letters, so that storage cannot compress it much. It is copied from a shared
 // block. Its offset and the body's size derive from the message's ID, so a receiver can detect
 // corruption.
+//
+// With lines from a file, the ID selects a line, and the header overwrites its start. The body thus keeps its size,
+// unless the line is shorter than the header.
 type bodies struct {
 	prefix []byte // includes the run's name
 	filler []byte
-	sizes  []int // selected by the message's ID
+	sizes  []int    // selected by the message's ID
+	lines  [][]byte // if there are any, they replace filler and sizes
 }
 
 const (
@@ -59,8 +63,17 @@ func (b *bodies) append(to []byte, id ledger.ID, due time.Time) []byte {
 	for _, n := range [...]int64{int64(id.Producer), int64(id.Seq), int64(id.Group), due.UnixMicro()} {
 		to = append(strconv.AppendInt(to, n, 10), '/')
 	}
-	from := b.filler[fillerOffset(id):]
-	return append(to, from[:b.size(id)-(len(to)-start)]...)
+	return append(to, b.afterHeader(id, len(to)-start)...)
+}
+
+// afterHeader returns the rest of a message's body.
+func (b *bodies) afterHeader(id ledger.ID, headerBytes int) []byte {
+	if len(b.lines) == 0 {
+		return b.filler[fillerOffset(id):][:max(b.size(id)-headerBytes, 0)]
+	}
+
+	line := b.lines[evenly(uint64(id.Producer)*7919+uint64(id.Seq), uint64(len(b.lines)))]
+	return line[min(headerBytes, len(line)):]
 }
 
 // parsedBody is the information in a message's body.
@@ -94,6 +107,6 @@ func (b *bodies) parse(body []byte) (m parsedBody, ours bool) {
 		return m, false
 	}
 	m.due = time.UnixMicro(fields[3])
-	m.whole = len(body) == b.size(m.id) && bytes.Equal(rest, b.filler[fillerOffset(m.id):][:len(rest)])
+	m.whole = bytes.Equal(rest, b.afterHeader(m.id, len(body)-len(rest)))
 	return m, true
 }

@@ -66,3 +66,32 @@ func TestSizes(t *testing.T) {
 		t.Errorf("from %d over %d to %d", sizes[0], sizes[5000], sizes[9999])
 	}
 }
+
+func TestBodiesFromLines(t *testing.T) {
+	b := someBodies("3w5e11264sgsf", minBody, minBody)
+	b.lines = append(jsonLines(), []byte("{}"))
+
+	bySize := map[int]int{}
+	for seq := 1000; seq < 1300; seq++ {
+		id := ledger.ID{Producer: 3, Seq: seq, Group: -1}
+		body := b.append(nil, id, time.UnixMicro(1))
+		bySize[len(body)]++
+		if got, ours := b.parse(body); !ours || !got.whole || got.id != id {
+			t.Fatalf("%q is read as %+v", body, got)
+		}
+
+		if got, _ := b.parse(append(body, ' ')); got.whole {
+			t.Fatalf("a longer body passes for %q", body)
+		}
+		body[len(body)-1] ^= 1
+		if got, _ := b.parse(body); got.whole {
+			t.Fatalf("the damaged body %q passes", body)
+		}
+	}
+
+	for _, size := range []int{len("sqsload/3w5e11264sgsf/3/1000/-1/1/"), 200, 600} {
+		if n := bySize[size]; n < 98 || n > 102 {
+			t.Errorf("%d of 300 bodies have %d bytes", n, size)
+		}
+	}
+}

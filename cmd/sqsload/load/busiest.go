@@ -2,11 +2,10 @@ package load
 
 import (
 	"sqsgate/cmd/sqsload/internal/groups"
-	"sqsgate/cmd/sqsload/internal/payload"
 	"sqsgate/cmd/sqsload/report"
 )
 
-// busiestGroup returns the busiest group's part of the SQS sends: at the target rate, or else at the measured one.
+// busiestGroup returns the busiest group's part of the connections' sends: at the target rate, or else at the measured one.
 // It returns nil for a standard queue.
 func (o *Options) busiestGroup(out *report.Run) *groups.Busiest {
 	if !o.FIFO {
@@ -22,5 +21,5 @@ func (o *Options) busiestGroup(out *report.Run) *groups.Busiest {
 	}
 
 	spread := groups.Spread{Queues: o.Queues, Groups: o.Groups, Skew: o.Skew}
-	return groups.NewBusiest(spread.BusiestGroup(o.Instance, o.Instances), rate, payload.MeanBody(o.BodyLeast, o.BodyBytes))
+	return groups.NewBusiest(spread.BusiestGroup(o.Instance, o.Instances), rate, out.MeanBody())
 }

@@ -20,6 +20,7 @@ const (
 	callHotDelivery
 	callColdDelivery
 	callDeadLetter // from the send to the receive from the dead-letter queue
+	callTopicSend  // the sends that go through the Topic API
 	callStartDelay // from the scheduled time of an operation to its start
 	callResponse   // from there to the end of its first request
 )

@@ -34,6 +34,10 @@ func (w *worker) send(due time.Time, n int) (tried int) {
 	}
 	w.prepare(due, n)
 	w.run.ledger.Sending(w.ids)
+	if writer := w.run.shared.next(w.run.options.topicShare()); writer != nil {
+		w.write(writer, due)
+		return n
+	}
 	if n == 1 {
 		err := w.conn.Send(w.queue(), w.outgoing[0])
 		w.sent(due, err, nil)
@@ -61,6 +65,7 @@ func (w *worker) prepare(due time.Time, n int) {
 		}
 		w.seq++
 		m := sqs.Outgoing{Body: w.cut(func(b []byte) []byte { return w.run.bodies.append(b, id, due) })}
+		m.Escape = len(o.Lines) > 0
 		if o.FIFO {
 			m.Group = w.cut(func(b []byte) []byte { return groups.AppendID(b, id.Group) })
 			m.Deduplication = w.cut(func(b []byte) []byte {

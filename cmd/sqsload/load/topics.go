@@ -2,11 +2,9 @@ package load
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"sqsgate/cmd/sqsload/internal/groups"
@@ -40,7 +38,8 @@ type Topics interface {
 
 // TopicWriter is safe for concurrent use.
 type TopicWriter interface {
-	// Write returns when the messages are durable. After an error, they may or may not be stored.
+	// Write returns when the messages are durable, and the caller may then reuse their memory. After an error other
+	// than topicclient.ErrNotWritten, they may or may not be stored.
 	Write(ctx context.Context, messages []TopicMessage) error
 	Close(ctx context.Context) error
 }
@@ -79,7 +78,6 @@ type topicSide struct {
 	writing  sync.WaitGroup
 	reading  sync.WaitGroup
 	stopRead context.CancelFunc
-	failure  atomic.Pointer[error]
 }
 
 // consumer is what all readers of one consumer have read.
@@ -160,11 +158,9 @@ func (t *topicSide) dueIn(w period) int64 {
 	return t.pace.dueIn(w)
 }
 
-func (t *topicSide) fail(err error) { t.failure.CompareAndSwap(nil, &err) }
-
 // read reads until its context ends.
 func (t *topicSide) read(ctx context.Context, reader TopicReader, c *consumer, m *meter) {
-	defer t.leave(ctx, reader.Close)
+	defer leave(ctx, reader.Close)
 	var ids []ledger.ID
 	var due []time.Time
 	for ctx.Err() == nil {
@@ -206,7 +202,7 @@ func (t *topicSide) read(ctx context.Context, reader TopicReader, c *consumer, m
 }
 
 // leave closes a Topic API client, even if the run's context has ended.
-func (t *topicSide) leave(ctx context.Context, closing func(context.Context) error) {
+func leave(ctx context.Context, closing func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removeTimeout)
 	defer cancel()
 	_ = closing(ctx) // All writes are durable and all reads are recorded.
@@ -218,12 +214,8 @@ func (t *topicSide) backOff(ctx context.Context, m *meter, c call, err error, at
 		m.degrade(interrupted)
 		return // The run has ended.
 	}
-	t.fail(err)
-	code := "failed"
-	if errors.Is(err, context.DeadlineExceeded) {
-		code = timeoutCode
-	}
-	m.failed(c, code, at)
+	t.run.noteTopicFailure(err)
+	m.failed(c, topicCode(err), at)
 	retry.Wait(ctx, lastBackoff, nil)
 }
 
@@ -240,7 +232,7 @@ func (t *topicSide) write(ctx context.Context, queue string, measured period, st
 	t.pace = &pacer{start: start, rate: o.Rate * float64(o.TopicWriters) / float64(o.Connections+o.TopicWriters)}
 	for i := range o.TopicWriters {
 		producer := o.firstProducer() + o.connectionLimit + i
-		w, err := o.Topics.Writer(ctx, queue, o.Codecs[i%len(o.Codecs)])
+		w, err := t.run.openWriter(ctx, queue, o.Codecs[i%len(o.Codecs)])
 		if err != nil {
 			return err
 		}
@@ -248,7 +240,7 @@ func (t *topicSide) write(ctx context.Context, queue string, measured period, st
 		m.begin(measured)
 		t.meters = append(t.meters, m)
 		t.writing.Go(func() {
-			defer t.leave(ctx, w.Close)
+			defer leave(ctx, w.Close)
 			t.writeAll(ctx, w, producer, m, end)
 		})
 	}
@@ -282,7 +274,7 @@ func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, c
 		}
 
 		calls.startOperation(due, o.Rate > 0)
-		messages := make([]TopicMessage, 0, batchSize) // the writer may keep them
+		messages := make([]TopicMessage, 0, batchSize)
 		ids = ids[:0]
 		for range n {
 			id := ledger.ID{Producer: producer, Seq: seq, Group: firstGroup + seq%writerGroups}
@@ -329,12 +321,11 @@ func (t *topicSide) report(out *report.Run, settled bool) {
 		return
 	}
 	o := &t.run.options
-	written := o.Codecs[:min(len(o.Codecs), o.TopicWriters)]
-	out.Topic = &report.Topic{Writers: o.TopicWriters, Readers: o.TopicReaders, Codecs: written}
+	if out.Topic == nil {
+		out.Topic = &report.Topic{Writers: o.TopicWriters, Codecs: o.Codecs[:min(len(o.Codecs), o.TopicWriters)]}
+	}
+	out.Topic.Readers = o.TopicReaders
 	for _, c := range t.readers {
 		out.Readers = append(out.Readers, report.Reader{Consumer: c.name, Ledger: c.ledger.Result(settled)})
-	}
-	if err := t.failure.Load(); err != nil {
-		out.Notes = append(out.Notes, "the Topic API failed at least once: "+(*err).Error())
 	}
 }

@@ -13,7 +13,7 @@ func (o *Options) validate() error {
 	default:
 		return fmt.Errorf("unknown scenario %q", o.Scenario)
 	}
-	return errors.Join(o.validateLoad(), o.validateQueues(), o.validateReceivers(), o.validateInstances(), o.validateTopics())
+	return errors.Join(o.validateLoad(), o.validateQueues(), o.validateReceivers(), o.validateInstances(), o.validateWriters(), o.validateTopics())
 }
 
 func (o *Options) validateLoad() error {
@@ -24,6 +24,8 @@ func (o *Options) validateLoad() error {
 		return fmt.Errorf("body: want %d to %d bytes, not %d", minBody, maxBody, o.BodyBytes)
 	case o.BodyLeast < minBody || o.BodyLeast > o.BodyBytes:
 		return fmt.Errorf("body: want a minimum between %d bytes and the maximum, not %d", minBody, o.BodyLeast)
+	case o.batch()*o.BodyBytes > maxBody && len(o.Lines) > 0:
+		return fmt.Errorf("body-file: the longest line has %d bytes, but a batch of ten must not exceed %d; use --scenario cycle", o.BodyBytes, maxBody)
 	case o.batch()*o.BodyBytes > maxBody:
 		return fmt.Errorf("body: a batch of ten must not exceed %d bytes", maxBody)
 	case o.Warmup < 0 || o.Duration < 0:
@@ -92,17 +94,35 @@ func (o *Options) validateInstances() error {
 	return nil
 }
 
+func (o *Options) validateWriters() error {
+	share := o.topicShare()
+	switch {
+	case o.TopicShare != nil && o.TopicWriters != 0:
+		return errors.New("give either --topic-share or --topic-writers")
+	case !(share >= 0 && share <= 1):
+		return fmt.Errorf("topic-share: want 0 to 1, not %g", share)
+	case share > 0 && o.Topics == nil:
+		return errors.New("--topic-share needs the address of the Topic API (--topic)")
+	case share > 0 && o.Queues > 1:
+		return errors.New("--topic-share supports only one queue")
+	case share == 0 && o.Scenario != Mixed:
+		return nil
+	}
+
+	for _, codec := range o.Codecs {
+		if !slices.Contains(Codecs(), codec) {
+			return fmt.Errorf("codec %q: want one of %v", codec, Codecs())
+		}
+	}
+	return nil
+}
+
 func (o *Options) validateTopics() error {
 	if o.Scenario != Mixed {
 		if o.TopicWriters != 0 || o.TopicReaders != 0 || o.Consumers != 0 {
 			return errors.New("topic writers, readers and consumers require scenario mixed")
 		}
 		return nil
-	}
-	for _, codec := range o.Codecs {
-		if !slices.Contains(Codecs(), codec) {
-			return fmt.Errorf("codec %q: want one of %v", codec, Codecs())
-		}
 	}
 	switch {
 	case o.Topics == nil:

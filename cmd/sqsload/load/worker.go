@@ -89,8 +89,7 @@ func (w *worker) work(ctx context.Context, pace *pacer, until time.Time, step fu
 	}
 }
 
-// failed counts an error and increases the backoff. A refused connection fails so quickly that a tight
-// loop would use all cores.
+// failed counts an error and increases the backoff.
 func (w *worker) failed(c call, err error, at time.Time) {
 	if w.conn != nil && w.conn.Interrupted() {
 		w.meter.degrade(interrupted)
@@ -99,8 +98,12 @@ func (w *worker) failed(c call, err error, at time.Time) {
 
 	w.meter.requestEnded(at, false)
 	w.meter.failedCall(c, err, at)
-	w.backoff = min(max(2*w.backoff, firstBackoff), lastBackoff)
+	w.backOff()
 }
+
+// backOff increases the pause after an operation. A refused connection fails so quickly that a tight loop would use
+// all cores.
+func (w *worker) backOff() { w.backoff = min(max(2*w.backoff, firstBackoff), lastBackoff) }
 
 // responded resets the backoff and counts the wrong MD5 digests in the response.
 func (w *worker) responded(c call, at time.Time) {

@@ -92,12 +92,13 @@ const (
 
 // CallNames returns all kinds of calls in display order. "delivery" is the time from a
 // message's scheduled send to its receive. "life" is a whole send-receive-delete cycle.
+// "topic: send" is the part of "send" that goes through the Topic API, whereas "topic write" comes from separate writers.
 // With a rate, "start delay" is the time from an operation's scheduled time to its start, and
 // "response time" is the duration of its first request, even if that fails.
 func CallNames() []string {
 	return []string{
 		"send", "receive", "delete", "renew", "topic write", "topic read", "delivery", "life",
-		"hot group: send", "others: send", "hot group: delivery", "others: delivery", "dead letter",
+		"hot group: send", "others: send", "hot group: delivery", "others: delivery", "dead letter", "topic: send",
 		startDelay, responseTime,
 	}
 }

@@ -63,11 +63,11 @@ func (r *Run) unchecked() (out []string) {
 	if r.FIFO && !r.ordered() {
 		out = append(out, "Order was not checked, as far as the report shows: it records no comparison between two messages of one group.")
 	}
-	if r.Topic != nil && r.Topic.Readers == 0 {
+	if r.Topic != nil && r.Topic.Readers == 0 && r.Scenario == "mixed" {
 		out = append(out, "Topic API reads were not checked: no topic reader ran. Add --topic-readers.")
 	}
 	if r.Topic != nil && r.Topic.Writers == 0 {
-		out = append(out, "Topic API writes were not checked: no topic writer ran. Add --topic-writers.")
+		out = append(out, "Topic API writes were not checked: no topic writer ran. Add --topic-writers, or a --topic-share above 0.")
 	}
 	return out
 }

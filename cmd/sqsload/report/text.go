@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 // Text prints the run in human-readable form.
@@ -42,9 +44,13 @@ func (r *Run) Text(w io.Writer) error {
 
 	fmt.Fprintf(&b, "\n%s on %s (%s), %s connections, %s byte bodies, %s, %.1f s measured\n",
 		ShownName(r.Scenario), r.queues(), kind, r.connections(), r.Bodies(), pace, r.Seconds)
+	if storage := r.Storage(); storage != "" {
+		fmt.Fprintln(&b, storage)
+	}
 	if r.BusiestGroup != nil {
 		fmt.Fprintln(&b, r.BusiestGroup)
 	}
+	b.WriteString(r.splits())
 	fmt.Fprintf(&b, "%s, %s\n\n", r.Machine, r.usage())
 
 	t := new(strings.Builder)
@@ -87,8 +93,27 @@ func (r *Run) connections() string {
 	return fmt.Sprint(r.Connections)
 }
 
-// Bodies formats the body size or the range of sizes.
+// splits returns a line on whether the queue has split, or "" without partition statistics.
+func (r *Run) splits() string {
+	if r.Series == nil {
+		return ""
+	}
+
+	stages := r.Series.Stages()
+	switch len(stages) {
+	case 0:
+		return ""
+	case 1:
+		return fmt.Sprintf("The queue did not split, and has %s.\n", english.Plural(stages[0].Partitions, "partition", ""))
+	}
+	return fmt.Sprintf("The queue split from %d to %d partitions.\n", stages[0].Partitions, stages[len(stages)-1].Partitions)
+}
+
+// Bodies formats the body size, the range of sizes, or the mean size of the lines of a file.
 func (r *Run) Bodies() string {
+	if r.Sample != nil {
+		return fmt.Sprintf("about %.0f", r.Sample.MeanBytes)
+	}
 	if r.BodyLeast > 0 {
 		return fmt.Sprintf("%d to %d", r.BodyLeast, r.BodyBytes)
 	}

@@ -1,17 +1,19 @@
 package sqs
 
 import (
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"time"
 )
 
-// Outgoing is a message to send. Body, Group and Deduplication must not need JSON escaping; the load
-// generates them. Empty fields are omitted.
+// Outgoing is a message to send. Group and Deduplication must not need JSON escaping, nor must Body unless Escape
+// is set. Empty fields are omitted.
 type Outgoing struct {
 	Body          []byte
 	Group         []byte
 	Deduplication []byte
+	Escape        bool
 	Delay         time.Duration // in whole seconds; only for SQS
 }
 
@@ -96,6 +98,10 @@ func appendMessage(b []byte, m Outgoing) []byte {
 	if m.Delay > 0 {
 		b = strconv.AppendInt(append(b, `"DelaySeconds":`...), int64(m.Delay/time.Second), 10)
 		b = append(b, ',')
+	}
+	if m.Escape {
+		quoted, _ := json.Marshal(string(m.Body)) // A string can always be encoded.
+		return append(append(b, `"MessageBody":`...), quoted...)
 	}
 	return append(append(append(b, `"MessageBody":"`...), m.Body...), '"')
 }

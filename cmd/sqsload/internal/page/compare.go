@@ -32,7 +32,7 @@ func (d difference) Clear() bool { return d.Known && math.Abs(d.Change) > d.Nois
 func (d difference) Percent() string { return fmt.Sprintf("%+.1f %%", d.Change) }
 
 func compare(a, b *report.Run) *comparison {
-	sameMessages := a.Scenario == b.Scenario && a.FIFO == b.FIFO && a.BodyBytes == b.BodyBytes
+	sameMessages := a.Scenario == b.Scenario && a.FIFO == b.FIFO && a.BodyBytes == b.BodyBytes && a.MeanBody() == b.MeanBody()
 	sameGroups := a.Groups == b.Groups && a.Skew == b.Skew
 	samePace := a.Connections == b.Connections && a.Rate == b.Rate
 	c := &comparison{Same: sameMessages && sameGroups && samePace}

@@ -195,7 +195,7 @@ func TestScale(t *testing.T) {
 	four, one := sample(1), sample(1)
 	four.Partitions, one.Partitions = 4, 1
 	four.Calls["life"] = report.Call{MessagesPerSecond: 200, P99MS: 7}
-	s := &Scale{Runs: []*report.Run{four, one}, Target: 200, Conclusion: "<four>", Attributes: "A=4"}
+	s := &Scale{Runs: []*report.Run{four, one}, Target: 200, Conclusion: "<four>", Commands: "--attributes A=4"}
 
 	html, err := s.Render()
 	for _, want := range []string{"<h2>&lt;four&gt;", "--attributes A=4", `"x":[1,4]`, "[50,200]", "[200,200]", "[null,7]"} {

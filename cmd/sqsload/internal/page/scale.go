@@ -23,7 +23,7 @@ type Scale struct {
 	Target     float64 // messages per second
 	P99MS      float64 // the bound
 	Conclusion string
-	Attributes string // of the smallest queue that sustains the target; empty if none does
+	Commands   string // lines on how to create and check the smallest queue that sustains the target; empty if none does
 }
 
 // Render returns the HTML report, with throughput and latency by partition count.
@@ -32,10 +32,10 @@ func (s *Scale) Render() ([]byte, error) {
 		return nil, errors.New("a page needs at least one run")
 	}
 
-	all := &summary{Class: overallClass(s.Runs, s.Warning), Warning: s.Warning, Attributes: s.Attributes, Table: s.Table, Each: "count", First: s.Runs[0]}
+	all := &summary{Class: overallClass(s.Runs, s.Warning), Warning: s.Warning, Commands: s.Commands, Table: s.Table, Each: "count", First: s.Runs[0]}
 	all.Findings = s.Findings
 	all.Conclusions = []string{cmp.Or(s.Conclusion, s.highest())}
-	if s.Conclusion != "" && s.Attributes == "" {
+	if s.Conclusion != "" && s.Commands == "" {
 		all.Class = "bad"
 	}
 	for _, r := range s.Runs {

@@ -14,7 +14,7 @@ type summary struct {
 	Conclusions []string
 	Findings    []string
 	Warning     string
-	Attributes  string
+	Commands    string
 
 	Each  string      // what one run is: a count or a step
 	First *report.Run // for the settings
