@@ -1,6 +1,11 @@
 package main
 
 import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -84,5 +89,39 @@ func TestScaleStatesTheRateOfSingleDeletes(t *testing.T) {
 		if !slices.ContainsFunc(s.Findings, func(f string) bool { return strings.HasSuffix(f, want) }) {
 			t.Errorf("%g ms: %q", ms, s.Findings)
 		}
+	}
+}
+
+// A message costs 1,000 bytes, so three partitions of 50,000 bytes per second run at 67%, and two at 100%.
+func TestScaleCreatesOnlyTheQueuesThatItTests(t *testing.T) {
+	created := make(chan string, 10)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var in struct{ Attributes map[string]string }
+		_ = json.NewDecoder(r.Body).Decode(&in) // The list of queues shows a failure.
+		if a := in.Attributes; a != nil {
+			created <- a["YdbMinActivePartitions"] + "x" + a["YdbPartitionWriteSpeedBytes"]
+		}
+		_, _ = io.WriteString(w, `{"QueueUrl":"http://host/0/q","Attributes":{"YdbPartitionWriteSpeedBytes":"50000"}}`) // The client notices.
+	}))
+	defer server.Close()
+
+	file := filepath.Join(t.TempDir(), "scale.json")
+	args := "scale --quiet --scenario=send --body=920 --write-speed=50000 --target=100 --p99=1m --warmup=0s --duration=50ms --connections=1"
+	var out strings.Builder
+	if status := run(t.Context(), append(strings.Fields(args), "--endpoint="+server.URL, "--report="+file), &out, &out); status != exitOK {
+		t.Fatalf("status %d:\n%s", status, &out)
+	}
+
+	var queues []string
+	for len(created) > 0 {
+		queues = append(queues, <-created)
+	}
+	if !slices.Equal(slices.Compact(queues), []string{"8x50000", "4x50000", "3x50000"}) {
+		t.Errorf("created %q:\n%s", queues, &out)
+	}
+
+	runs, _, err := report.ReadRuns(file)
+	if err != nil || runs[0].Partitions != 3 || !strings.Contains(runs[0].Check[0], " --partitions=3 ") {
+		t.Errorf("%v:\n%s", err, &out)
 	}
 }
