@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"sync"
 )
 
 // maxEntries bounds the values and the nodes of a Document, and with that its memory. Each takes at least two bytes of
@@ -12,22 +13,24 @@ const maxEntries = 1 << 19
 
 // Document holds the values that one body has in a set of fields. It does not refer to the message's memory.
 type Document struct {
-	fields     *Fields
-	invalid    bool    // no policy matches the message
-	overflowed bool    // the message has more than maxEntries
-	values     []value // sorted by field
-	nodes      []node  // each after its parent
+	fields  *Fields
+	invalid bool    // no policy matches the message
+	values  []value // sorted by field
+	nodes   []node  // each after its parent
 	// complete lists the fields of Fields.absent that no object of an array lacks, in order.
-	complete  []presence
-	textBytes int
+	complete []presence
+	texts    string // of all values
 }
 
-// value is a scalar of a message.
-type value struct {
-	scalar
-	field int32
-	node  int32 // the innermost object of an array that contains the value, or top
+// reader builds a Document. Its buffers are reused, because growing them for each body would leave several times the
+// document's size as garbage.
+type reader struct {
+	Document
+	texts      []byte
+	overflowed bool // the message has more than maxEntries
 }
+
+var readers = sync.Pool{New: func() any { return new(reader) }} //nolint:gochecknoglobals // all policies share the buffers
 
 // node is an array, or an object in an array. An array within an array counts as part of the outer one.
 type node struct {
@@ -46,56 +49,59 @@ type presence struct {
 
 // Read parses a body, and keeps its values in the fields. It returns nil if they are too many.
 func (f *Fields) Read(body []byte) *Document {
-	d := &Document{fields: f}
 	c := cursor{rest: body}
 	if !valid(body) || c.peek() != '{' {
-		d.invalid = true
-		return d
+		return &Document{fields: f, invalid: true}
 	}
 
-	d.complete = make([]presence, len(f.absent))
-	for i, field := range f.absent {
-		d.complete[i].field = field
+	r, _ := readers.Get().(*reader)
+	defer readers.Put(r)
+	*r = reader{
+		Document: Document{fields: f, values: r.values[:0], nodes: r.nodes[:0], complete: r.complete[:0]},
+		texts:    r.texts[:0],
 	}
-	d.readObject(&c, candidates{fields: f.list}, top)
-	if d.overflowed {
+	for _, field := range f.absent {
+		r.complete = append(r.complete, presence{field: field})
+	}
+	r.readObject(&c, candidates{fields: f.list}, top)
+	if r.overflowed {
 		return nil
 	}
+
+	d := &Document{fields: f, values: slices.Clone(r.values), nodes: slices.Clone(r.nodes), complete: slices.Clone(r.complete), texts: string(r.texts)}
 	d.sort()
 	return d
 }
 
 // Bytes returns the document's approximate size in memory.
 func (d *Document) Bytes() int {
-	return 128 + 40*cap(d.values) + 8*(cap(d.nodes)+cap(d.complete)) + d.textBytes
+	return 128 + valueBytes*cap(d.values) + 8*(cap(d.nodes)+cap(d.complete)) + len(d.texts)
 }
 
 // Weight returns the size of the smallest JSON text with as many values and characters. The time of a match is linear
 // in it.
-func (d *Document) Weight() int { return 2*(len(d.values)+len(d.nodes)) + d.textBytes }
+func (d *Document) Weight() int { return 2*(len(d.values)+len(d.nodes)) + len(d.texts) }
 
 func (d *Document) sort() {
 	fields := d.fields.list
 	slices.SortFunc(d.values, func(a, b value) int {
-		if a.field != b.field || !fields[a.field].sorted {
-			return int(a.field - b.field)
+		if a.field() != b.field() || !fields[a.field()].sorted {
+			return int(a.field() - b.field())
 		}
-		return a.compare(b.scalar)
+		return a.unpack(d.texts).compare(b.unpack(d.texts))
 	})
 }
 
-func (d *Document) add(v value) {
-	if len(d.values) == cap(d.values) { // append would grow a long slice in many small steps
-		d.values = slices.Grow(d.values, 2*len(d.values))
-	}
-	d.values = append(d.values, v)
-	d.textBytes += len(v.text)
-	d.overflowed = d.overflowed || len(d.values)+len(d.nodes) > maxEntries
-	if !d.fields.list[v.field].absent {
+func (r *reader) add(s scalar, field, node int32) {
+	var v value
+	v, r.texts = pack(s, field, node, r.texts)
+	r.values = append(r.values, v)
+	r.overflowed = r.overflowed || len(r.values)+len(r.nodes) > maxEntries
+	if !r.fields.list[field].absent {
 		return
 	}
-	if i, found := d.findComplete(v.field); found {
-		d.complete[i].lastSeen = int32(len(d.values))
+	if i, found := r.findComplete(field); found {
+		r.complete[i].lastSeen = int32(len(r.values))
 	}
 }
 
@@ -104,31 +110,31 @@ func (d *Document) findComplete(field int32) (int, bool) {
 }
 
 // readValue consumes one JSON value that lies within the node parent. maxDepth limits the recursion.
-func (d *Document) readValue(c *cursor, at candidates, parent int32) {
+func (r *reader) readValue(c *cursor, at candidates, parent int32) {
 	switch first := c.peek(); {
-	case len(at.fields) == 0 || d.overflowed:
+	case len(at.fields) == 0 || r.overflowed:
 		c.skip()
 	case first == '{':
-		d.readObject(c, at, parent)
+		r.readObject(c, at, parent)
 	case first == '[':
-		array := d.addNode(node{parent: parent, array: true})
-		d.readArray(c, at, array)
-		if len(d.nodes) == int(array)+1 { // none of its objects has a value
-			d.nodes = d.nodes[:array]
+		array := r.addNode(node{parent: parent, array: true})
+		r.readArray(c, at, array)
+		if len(r.nodes) == int(array)+1 { // none of its objects has a value
+			r.nodes = r.nodes[:array]
 		}
 	case at.isField():
-		d.add(value{scalar: tokenScalar(c.token()), field: at.first, node: parent})
+		r.add(tokenScalar(c.token()), at.first, parent)
 	default:
 		c.skip()
 	}
 }
 
-func (d *Document) addNode(n node) int32 {
-	d.nodes = append(d.nodes, n)
-	return int32(len(d.nodes) - 1)
+func (r *reader) addNode(n node) int32 {
+	r.nodes = append(r.nodes, n)
+	return int32(len(r.nodes) - 1)
 }
 
-func (d *Document) readObject(c *cursor, at candidates, parent int32) {
+func (r *reader) readObject(c *cursor, at candidates, parent int32) {
 	for c.enter(); c.more(); {
 		var below candidates
 		if key := c.token(); bytes.IndexByte(key, '\\') < 0 {
@@ -136,33 +142,33 @@ func (d *Document) readObject(c *cursor, at candidates, parent int32) {
 		} else {
 			below = at.key(unquote(key))
 		}
-		d.readValue(c, below, parent)
+		r.readValue(c, below, parent)
 	}
 }
 
-func (d *Document) readArray(c *cursor, at candidates, array int32) {
+func (r *reader) readArray(c *cursor, at candidates, array int32) {
 	for c.enter(); c.more(); {
 		switch c.peek() {
 		case '[':
-			d.readArray(c, at, array)
+			r.readArray(c, at, array)
 		case '{':
-			before := len(d.values)
-			object := d.addNode(node{parent: array})
-			d.readObject(c, at, object)
-			d.noteAbsence(at, int32(before))
-			if len(d.values) == before {
-				d.nodes = d.nodes[:object]
+			before := len(r.values)
+			object := r.addNode(node{parent: array})
+			r.readObject(c, at, object)
+			r.noteAbsence(at, int32(before))
+			if len(r.values) == before {
+				r.nodes = r.nodes[:object]
 			}
 		default:
-			d.readValue(c, at, d.nodes[array].parent)
+			r.readValue(c, at, r.nodes[array].parent)
 		}
 	}
 }
 
 // noteAbsence is called after reading an object inside an array. It removes the fields that the object lacks from
-// d.complete. valuesAtStart is the number of values at the start of the object.
-func (d *Document) noteAbsence(at candidates, valuesAtStart int32) {
-	if len(d.complete) == 0 {
+// r.complete. valuesAtStart is the number of values at the start of the object.
+func (r *reader) noteAbsence(at candidates, valuesAtStart int32) {
+	if len(r.complete) == 0 {
 		return
 	}
 
@@ -170,9 +176,9 @@ func (d *Document) noteAbsence(at candidates, valuesAtStart int32) {
 	if at.isField() { // that field is the array itself
 		first++
 	}
-	from, _ := d.findComplete(first)
-	to, _ := d.findComplete(at.first + int32(len(at.fields)))
+	from, _ := r.findComplete(first)
+	to, _ := r.findComplete(at.first + int32(len(at.fields)))
 
-	kept := slices.DeleteFunc(d.complete[from:to], func(p presence) bool { return p.lastSeen <= valuesAtStart })
-	d.complete = slices.Delete(d.complete, from+len(kept), to)
+	kept := slices.DeleteFunc(r.complete[from:to], func(p presence) bool { return p.lastSeen <= valuesAtStart })
+	r.complete = slices.Delete(r.complete, from+len(kept), to)
 }

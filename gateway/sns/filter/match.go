@@ -94,17 +94,17 @@ func (d *Document) lacks(t *term) bool {
 func (d *Document) matches(t *term) iter.Seq[int32] {
 	return func(yield func(int32) bool) {
 		field, _ := d.fields.find(t)
-		all := between(d.values, func(v *value) int { return int(v.field - field) })
+		all := between(d.values, func(v *value) int { return int(v.field() - field) })
 
 		for i := range t.conditions {
 			c := &t.conditions[i]
 			values := all
 			if d.fields.list[field].sorted {
-				values = between(all, func(v *value) int { return c.locate(v.scalar) })
+				values = between(all, func(v *value) int { return c.locate(v.unpack(d.texts)) })
 			}
 			for j := range values {
 				v := &values[j]
-				if c.match(v.scalar) && !yield(v.node) {
+				if c.match(v.unpack(d.texts)) && !yield(v.node) {
 					return
 				}
 			}
