@@ -1,8 +1,10 @@
 package fanout
 
 import (
+	"cmp"
 	"math"
 	"sync"
+	"weak"
 
 	"sqsgate/gateway/sns/filter"
 )
@@ -36,10 +38,18 @@ func (b *bodyFields) of(l *listing) *filter.Fields {
 
 // sharedBody is a cached message's body, parsed once for all filter policies.
 type sharedBody struct {
-	// document returns nil if the body has no text, or if the cache has no room for its values. Each subscription then
-	// examines the message itself, as does one whose policy has gained a field since the message was read.
-	document func() *filter.Document
-	cheap    *filter.Document // the same document, if it is ready and quick to filter
+	cache  *cache
+	chunk  *chunk
+	fields *filter.Fields
+	cheap  *filter.Document // the document, if it was ready when the chunk was added and is quick to filter
+
+	mu       sync.Mutex // held while the body is parsed
+	unshared bool       // the body has no document
+	light    *filter.Document
+	// A document that is slow to filter can be several times the size of its body. Behind slow queues, such documents
+	// would crowd the messages out of the cache. So one stays only until a garbage collection finds it unused, which is
+	// long enough for the subscriptions that reach the message at about the same time.
+	heavy weak.Pointer[filter.Document]
 }
 
 // shareBodies gives the messages of a new chunk their shared bodies. It parses those whose text is at hand. The others
@@ -51,24 +61,36 @@ func (c *cache) shareBodies(k *chunk, fields *filter.Fields) {
 
 	for i := range k.publications {
 		p := &k.publications[i]
-		p.body = &sharedBody{document: sync.OnceValue(func() *filter.Document { return c.parse(k, p, fields) })}
-		if !p.Cheap(math.MaxInt) {
-			continue
-		}
-		if d := p.body.document(); d != nil && d.Weight() <= cheapPublication {
-			p.body.cheap = d
+		p.body = &sharedBody{cache: c, chunk: k, fields: fields}
+		if p.Cheap(math.MaxInt) {
+			p.document()
+			p.body.cheap = p.body.light
 		}
 	}
 }
 
-// parse reads the fields of a message, and charges the result to its chunk.
-func (c *cache) parse(k *chunk, p *Publication, fields *filter.Fields) *filter.Document {
-	text, ok := p.Text()
-	if !ok {
-		return nil
+// document returns the shared document of a message. It returns nil if the body has no text, or if the cache has no room
+// for its values. Each subscription then examines the message itself, as does one whose policy has gained a field since
+// the message was read.
+func (p *Publication) document() *filter.Document {
+	b := p.body
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if d := cmp.Or(b.light, b.heavy.Value()); d != nil || b.unshared {
+		return d
 	}
-	d := fields.Read(text)
-	if d == nil || !c.grow(k, int64(d.Bytes())) {
+
+	var d *filter.Document
+	if text, ok := p.Text(); ok {
+		d = b.fields.Read(text)
+	}
+	switch {
+	case d != nil && d.Weight() > cheapPublication:
+		b.heavy = weak.Make(d)
+	case d != nil && b.cache.grow(b.chunk, int64(d.Bytes())):
+		b.light = d
+	default:
+		b.unshared = true
 		return nil
 	}
 	return d
@@ -77,7 +99,7 @@ func (c *cache) parse(k *chunk, p *Publication, fields *filter.Fields) *filter.D
 // accepts reports whether the filter policy accepts a message.
 func (s *Settings) accepts(p *Publication) bool {
 	if p.body != nil && s.Filter != nil && s.Filter.Scope() == filter.Body {
-		if d := p.body.document(); d != nil && d.Covers(s.Filter) {
+		if d := p.document(); d != nil && d.Covers(s.Filter) {
 			return d.Match(s.Filter)
 		}
 	}

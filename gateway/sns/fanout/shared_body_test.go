@@ -78,7 +78,7 @@ func TestBodyIsParsedOnceForAllSubscriptions(t *testing.T) {
 		if allocations := testing.AllocsPerRun(5, func() { all[1].accepts(p) }); allocations > 0 {
 			t.Errorf("%s: a later subscription makes %v allocations, want none", name, allocations)
 		}
-		if got, want := c.size(), int64(p.body.document().Bytes()); got != want {
+		if got, want := c.size(), int64(p.document().Bytes()); got != want {
 			t.Errorf("%s: the cache counts %d bytes, want %d", name, got, want)
 		}
 		c.dropBelow(s, math.MaxInt64)
@@ -110,7 +110,7 @@ func TestSharingChangesNoResult(t *testing.T) {
 					t.Errorf("%s, cache of %d bytes: subscription %d does not get the result %v", name, limit, i, want)
 				}
 			}
-			if _, hasText := p.Text(); c.size() > limit || (!hasText && p.body.document() != nil) {
+			if _, hasText := p.Text(); c.size() > limit || (!hasText && p.document() != nil) {
 				t.Errorf("%s: %d of %d bytes are used, or a body without text is shared", name, c.size(), limit)
 			}
 			if name == "many values" && !listed[1].mayAccept(p, false) {
