@@ -117,6 +117,19 @@ func (s SNS) Subscriptions(prefix string) iter.Seq2[Queue, snsentry.Delivery] {
 	}
 }
 
+type (
+	// Subscription is a fully created subscription.
+	Subscription = replica.Subscription
+	// Revision counts the changes of subscriptions in this process. The zero value precedes all of them.
+	Revision = replica.Revision
+)
+
+// SubscriptionChanges returns how the subscriptions whose names have the prefix have changed after a revision, as far as
+// Catalog.Position has advanced. known must yield the names in the caller's copy, and must not call the Catalog.
+func (s SNS) SubscriptionChanges(prefix string, since Revision, known iter.Seq[string]) replica.SubscriptionChanges {
+	return s.log.SubscriptionChanges(prefix, since, known)
+}
+
 // List returns the fully created SNS topics and subscriptions whose names have the prefix and sort after the given
 // name, in order and up to limit.
 func (s SNS) List(prefix, after string, limit int) []Queue {
@@ -181,10 +194,10 @@ func errNoTopic(topic string) error {
 }
 
 // SameQueue reports whether two names are spellings of one queue, which need not exist.
-func (s SNS) SameQueue(a, b string) bool {
-	suffix := "@" + s.names.Consumer
-	return strings.TrimSuffix(a, suffix) == strings.TrimSuffix(b, suffix)
-}
+func (s SNS) SameQueue(a, b string) bool { return s.ShortName(a) == s.ShortName(b) }
+
+// ShortName returns the spelling of a queue's name that omits the default consumer.
+func (s SNS) ShortName(queue string) string { return strings.TrimSuffix(queue, "@"+s.names.Consumer) }
 
 // HasQueue is [Catalog.Has] for any spelling of a queue's name. It does not ask the server.
 func (s SNS) HasQueue(name string) bool {

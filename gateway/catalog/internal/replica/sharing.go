@@ -37,7 +37,7 @@ func (v *View) EntriesOn(topic string) (list []Entry) {
 	defer v.mu.RUnlock()
 	for _, names := range [][]string{{base}, v.state.list(base+"@", "", len(v.state.sorted)), v.state.snsOn[topic]} {
 		for _, name := range names {
-			if e := v.state.queues[name]; e.Topic == topic && !e.OnlyCursor() {
+			if e := v.state.queues[name]; e.Topic == topic {
 				list = append(list, e)
 			}
 		}
@@ -68,25 +68,6 @@ func (v *View) ServesTopic(topic string) bool {
 		return true
 	}
 	return len(v.state.list(name+"@", "", 1)) > 0
-}
-
-// indexByTopic adds an entry of s.queues to s.snsOn and s.guests, if it belongs there.
-func (s *state) indexByTopic(name string) {
-	e := s.queues[name]
-	if e.SNS == nil {
-		return
-	}
-
-	s.snsOn.add(e.Topic, name)
-	if e.IsSNSTopic() && !e.MayCreateTopic() {
-		s.guests.add(e.Topic, name)
-	}
-}
-
-func (s *state) unindexByTopic(name string) {
-	topic := s.queues[name].Topic
-	s.snsOn.remove(topic, name)
-	s.guests.remove(topic, name)
 }
 
 // topicIndex holds sorted names of entries by the absolute path of their topic. No list is empty.

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"slices"
+	"sort"
 	"strings"
 
 	snsentry "sqsgate/internal/sns/entry"
@@ -47,11 +48,14 @@ func (v *View) HasSNSEntries() bool {
 	return len(v.state.sns) > 0
 }
 
-// CountSubscriptions counts the subscriptions of an SNS topic, up to limit.
-func (v *View) CountSubscriptions(topic string, limit int) int {
+// CountSubscriptions counts the subscriptions of an SNS topic, including incomplete ones.
+func (v *View) CountSubscriptions(topic string) int {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	return len(listSorted(v.state.sns, snsentry.SubscriptionsOf(topic), "", limit))
+	prefix := snsentry.SubscriptionsOf(topic)
+	first, _ := slices.BinarySearch(v.state.sns, prefix)
+	names := v.state.sns[first:]
+	return sort.Search(len(names), func(i int) bool { return !strings.HasPrefix(names[i], prefix) })
 }
 
 // Retiring returns the names of the converted subscriptions whose old consumer and journal may still exist.
