@@ -86,7 +86,6 @@ type Broker struct {
 	recent          recentWrites[string] // by Queue.topicKey
 	published       recentWrites[snsTopic]
 	throttled       ownerThrottling
-	subscribed      subscriptionIndex
 	subscribing     firstSubscribes
 	listings        listings
 	stamps          stamper

@@ -143,7 +143,7 @@ func isUnreadable(err error) bool {
 
 // awaitTopics runs awaitTopic for each subscription of a queue. After publicationsTimeout, it only checks the remaining ones.
 func (b *Broker) awaitTopics(ctx context.Context, q *Queue, list listPublications) Owed {
-	subscriptions := b.subscribed.of(b.Catalog, b.DefaultConsumer, q.Name)
+	subscriptions := b.Topics.SubscriptionsOfQueue(q.Name)
 	until := time.Now().Add(publicationsTimeout)
 
 	var owed atomic.Int64
@@ -211,17 +211,17 @@ func (b *Broker) topicReport(ctx context.Context, topic string) (*topics.Report,
 	return o.report, o.err
 }
 
-// topicProgress returns how far an SNS topic's subscriptions have got, or nil if its owner does not say.
-func (b *Broker) topicProgress(ctx context.Context, topic string) *topics.Progress {
+// topicProgress returns how far a subscription has got, or nil if the owner of its SNS topic does not say.
+func (b *Broker) topicProgress(ctx context.Context, topic string, subscription uint64) *topics.Progress {
 	anyMessage := []forward.Written{{}} // A report includes the progress only if the request names a message.
-	o := b.report(ctx, topic, &operation{kind: opReport, published: anyMessage})
+	o := b.report(ctx, topic, &operation{kind: opReport, published: anyMessage, only: subscription})
 	if o.err != nil {
 		return nil
 	}
 	return o.report.Progress
 }
 
-// report runs topics.Service.Report at the gateway that owns an SNS topic.
+// report runs an opReport at the gateway that owns an SNS topic.
 func (b *Broker) report(ctx context.Context, topic string, op *operation) outcome {
 	q, err := b.LookupTopic(ctx, topic)
 	if err != nil {

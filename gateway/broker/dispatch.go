@@ -26,6 +26,7 @@ type operation struct {
 	requestBytes int               // size of the request buffer; see Broker.Send
 	target       uint64            // destination of opMove, or the subscription of opReport
 	published    []forward.Written // for opReport: the SNS messages whose delivery to wait for or to report on
+	only         uint64            // for opReport without a target: the subscription to report on; 0 = all
 	maxMessages  int
 	peek         *forward.Peek
 	edit         *forward.Edit

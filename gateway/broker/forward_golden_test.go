@@ -140,6 +140,7 @@ func goldenExchanges() []exchange {
 		{"search", operation{kind: opPeek, peek: search}, outcome{peeked: page}},
 		{"report", operation{kind: opReport, target: 5}, outcome{report: report}},
 		{"report of progress", operation{kind: opReport}, outcome{report: &topics.Report{Progress: progress}}},
+		{"report on one subscription", operation{kind: opReport, only: 5}, outcome{report: &topics.Report{Progress: progress}}},
 		{"report of a denial", operation{kind: opReport}, outcome{report: &topics.Report{Statuses: denied}}},
 		{"report of a full disk", operation{kind: opReport}, outcome{report: &topics.Report{Statuses: diskFull}}},
 		{"report of owed messages", operation{kind: opReport, target: 5}, outcome{report: &topics.Report{Owed: 6}}},

@@ -176,7 +176,7 @@ func (b *Broker) DeadLetterQueues() map[string]bool {
 
 // IsTarget reports whether a redrive policy or a subscription names the queue.
 func (b *Broker) IsTarget(name string) bool {
-	return len(b.subscribed.of(b.Catalog, b.DefaultConsumer, name)) > 0 || b.DeadLetterQueues()[name]
+	return len(b.Topics.SubscriptionsOfQueue(name)) > 0 || b.DeadLetterQueues()[name]
 }
 
 // Owner returns the name of the gateway that owns the queue, or "" if this gateway has no peer port.

@@ -154,16 +154,16 @@ func (b *Broker) runEdit(ctx context.Context, q *Queue, op operation) outcome {
 }
 
 func (b *Broker) runReport(ctx context.Context, q *Queue, op operation) outcome {
-	published := offsets(op.published, b.published.of(q.asSNSTopic()))
 	if op.target == 0 {
-		report := b.Topics.Report(ctx, q.Name, 0, published)
+		report := b.Topics.Report(ctx, q.Name, op.only)
 		if len(op.published) > 0 {
-			report.Progress = b.Topics.Progress(ctx, q.Name)
+			report.Progress = b.Topics.Progress(ctx, q.Name, op.only)
 		}
 		return outcome{report: report}
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportWait)
 	defer cancel()
-	report := b.Topics.Report(ctx, q.Name, op.target, published)
+	published := offsets(op.published, b.published.of(q.asSNSTopic()))
+	report := b.Topics.Await(ctx, q.Name, op.target, published)
 	return outcome{report: report, pending: ctx.Err() != nil}
 }

@@ -32,6 +32,7 @@ type Operation struct {
 	Seen       bool            `msg:"s,omitempty"`
 	Messages   []codec.Message `msg:"b,omitempty"`
 	Target     uint64          `msg:"g,omitempty"`
+	Only       uint64          `msg:"su,omitempty"` // the subscription to report on; an owner that ignores it reports on all
 	Most       int             `msg:"n,omitempty"`
 	Peek       *Peek           `msg:"p,omitempty"`
 	Edit       *Edit           `msg:"ed,omitempty"`

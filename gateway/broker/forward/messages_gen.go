@@ -328,8 +328,8 @@ func (z *Offsets) Msgsize() (s int) {
 func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// check for omitted fields
-	zb0001Len := uint32(31)
-	var zb0001Mask uint32 /* 31 bits */
+	zb0001Len := uint32(32)
+	var zb0001Mask uint32 /* 32 bits */
 	_ = zb0001Mask
 	if z.Shard == 0 {
 		zb0001Len--
@@ -391,53 +391,57 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 		zb0001Len--
 		zb0001Mask |= 0x40000
 	}
-	if z.Most == 0 {
+	if z.Only == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x80000
 	}
-	if z.Peek == nil {
+	if z.Most == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x100000
 	}
-	if z.Edit == nil {
+	if z.Peek == nil {
 		zb0001Len--
 		zb0001Mask |= 0x200000
 	}
-	if z.Offsets == nil {
+	if z.Edit == nil {
 		zb0001Len--
 		zb0001Mask |= 0x400000
 	}
-	if z.NoWait == false {
+	if z.Offsets == nil {
 		zb0001Len--
 		zb0001Mask |= 0x800000
 	}
-	if z.Below == false {
+	if z.NoWait == false {
 		zb0001Len--
 		zb0001Mask |= 0x1000000
 	}
-	if z.Whole == false {
+	if z.Below == false {
 		zb0001Len--
 		zb0001Mask |= 0x2000000
 	}
-	if z.Backlog == false {
+	if z.Whole == false {
 		zb0001Len--
 		zb0001Mask |= 0x4000000
 	}
-	if z.WholeSend == false {
+	if z.Backlog == false {
 		zb0001Len--
 		zb0001Mask |= 0x8000000
 	}
-	if z.Part == false {
+	if z.WholeSend == false {
 		zb0001Len--
 		zb0001Mask |= 0x10000000
 	}
-	if z.Resent == false {
+	if z.Part == false {
 		zb0001Len--
 		zb0001Mask |= 0x20000000
 	}
-	if z.Depth == false {
+	if z.Resent == false {
 		zb0001Len--
 		zb0001Mask |= 0x40000000
+	}
+	if z.Depth == false {
+		zb0001Len--
+		zb0001Mask |= 0x80000000
 	}
 	// variable map header, size zb0001Len
 	o = msgp.AppendMapHeader(o, zb0001Len)
@@ -566,11 +570,16 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 			o = msgp.AppendUint64(o, z.Target)
 		}
 		if (zb0001Mask & 0x80000) == 0 { // if not omitted
+			// string "su"
+			o = append(o, 0xa2, 0x73, 0x75)
+			o = msgp.AppendUint64(o, z.Only)
+		}
+		if (zb0001Mask & 0x100000) == 0 { // if not omitted
 			// string "n"
 			o = append(o, 0xa1, 0x6e)
 			o = msgp.AppendInt(o, z.Most)
 		}
-		if (zb0001Mask & 0x100000) == 0 { // if not omitted
+		if (zb0001Mask & 0x200000) == 0 { // if not omitted
 			// string "p"
 			o = append(o, 0xa1, 0x70)
 			if z.Peek == nil {
@@ -583,7 +592,7 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				}
 			}
 		}
-		if (zb0001Mask & 0x200000) == 0 { // if not omitted
+		if (zb0001Mask & 0x400000) == 0 { // if not omitted
 			// string "ed"
 			o = append(o, 0xa2, 0x65, 0x64)
 			if z.Edit == nil {
@@ -596,7 +605,7 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				}
 			}
 		}
-		if (zb0001Mask & 0x400000) == 0 { // if not omitted
+		if (zb0001Mask & 0x800000) == 0 { // if not omitted
 			// string "of"
 			o = append(o, 0xa2, 0x6f, 0x66)
 			o = msgp.AppendArrayHeader(o, uint32(len(z.Offsets)))
@@ -608,42 +617,42 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				}
 			}
 		}
-		if (zb0001Mask & 0x800000) == 0 { // if not omitted
+		if (zb0001Mask & 0x1000000) == 0 { // if not omitted
 			// string "nw"
 			o = append(o, 0xa2, 0x6e, 0x77)
 			o = msgp.AppendBool(o, z.NoWait)
 		}
-		if (zb0001Mask & 0x1000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x2000000) == 0 { // if not omitted
 			// string "be"
 			o = append(o, 0xa2, 0x62, 0x65)
 			o = msgp.AppendBool(o, z.Below)
 		}
-		if (zb0001Mask & 0x2000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x4000000) == 0 { // if not omitted
 			// string "wh"
 			o = append(o, 0xa2, 0x77, 0x68)
 			o = msgp.AppendBool(o, z.Whole)
 		}
-		if (zb0001Mask & 0x4000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x8000000) == 0 { // if not omitted
 			// string "bl"
 			o = append(o, 0xa2, 0x62, 0x6c)
 			o = msgp.AppendBool(o, z.Backlog)
 		}
-		if (zb0001Mask & 0x8000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x10000000) == 0 { // if not omitted
 			// string "ws"
 			o = append(o, 0xa2, 0x77, 0x73)
 			o = msgp.AppendBool(o, z.WholeSend)
 		}
-		if (zb0001Mask & 0x10000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x20000000) == 0 { // if not omitted
 			// string "pa"
 			o = append(o, 0xa2, 0x70, 0x61)
 			o = msgp.AppendBool(o, z.Part)
 		}
-		if (zb0001Mask & 0x20000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x40000000) == 0 { // if not omitted
 			// string "rs"
 			o = append(o, 0xa2, 0x72, 0x73)
 			o = msgp.AppendBool(o, z.Resent)
 		}
-		if (zb0001Mask & 0x40000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x80000000) == 0 { // if not omitted
 			// string "e"
 			o = append(o, 0xa1, 0x65)
 			o = msgp.AppendBool(o, z.Depth)
@@ -887,6 +896,12 @@ func (z *Operation) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				err = msgp.WrapError(err, "Target")
 				return
 			}
+		case "su":
+			z.Only, bts, err = msgp.ReadUint64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Only")
+				return
+			}
 		case "n":
 			z.Most, bts, err = msgp.ReadIntBytes(bts)
 			if err != nil {
@@ -1028,7 +1043,7 @@ func (z *Operation) Msgsize() (s int) {
 	for za0004 := range z.Messages {
 		s += (*message)(&z.Messages[za0004]).Msgsize()
 	}
-	s += 2 + msgp.Uint64Size + 2 + msgp.IntSize + 2
+	s += 2 + msgp.Uint64Size + 3 + msgp.Uint64Size + 2 + msgp.IntSize + 2
 	if z.Peek == nil {
 		s += msgp.NilSize
 	} else {

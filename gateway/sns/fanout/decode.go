@@ -57,7 +57,7 @@ func (d *dispatcher) newChunk(b *follow.Batch) *chunk {
 	}
 
 	d.keepTexts(k)
-	d.cache.shareBodies(k, d.topic.bodyFields.of(d.topic.listed.Load()))
+	d.cache.shareBodies(k, d.topic.roster.bodyFields())
 	for i := range k.publications {
 		k.cheap = k.cheap && k.publications[i].Cheap(cheapPublication)
 	}

@@ -90,12 +90,12 @@ func TestTextsStayWithinTheCache(t *testing.T) {
 func TestDispatcherFiltersALargeBodyByItsSharedValues(t *testing.T) {
 	wants, other := onBody(t, `{"a":[1]}`), onBody(t, `{"a":[2]}`)
 	d := &dispatcher{topic: &Topic{opts: Options{MessageID: func(int64, int64) string { return "id" }}}, cache: &cache{limit: 1 << 20}}
-	d.topic.listed.Store(listingOf(wants, other))
+	d.topic.roster.apply(entriesOf(wants, other))
 	body := append([]byte(`{"a":1}`), bytes.Repeat([]byte(" "), cheapPublication)...)
 	k := d.newChunk(&follow.Batch{To: 1, Messages: []follow.Message{{Record: codec.Record{Codec: codec.Raw, Data: body}}}})
 
 	for settings, want := range map[*Settings]bool{wants: false, other: true} {
-		c := &cursor{Entry: &Entry{Settings: settings}, passes: true, signature: settings.Filter.Signature()}
+		c := cursorWith(d, settings)
 		if got := c.skips(k); got != want {
 			t.Errorf("skips = %v, want %v", got, want)
 		}

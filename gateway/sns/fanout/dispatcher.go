@@ -52,6 +52,7 @@ type dispatcher struct {
 	listed    *listing
 	cursors   map[uint64]*cursor
 	ordered   []*cursor // the values of cursors, for the loops that run for each batch
+	denied    []*cursor // the cursors whose denied signal is set
 	// floor is the start offset of a subscription that has no saved offset. It can safely skip the earlier messages: the
 	// list of subscriptions was refreshed after they were read, so a subscription that appears later is newer than they
 	// are.
@@ -69,11 +70,13 @@ type dispatcher struct {
 // cursor is the position of a subscription in a partition. dispatcher.mu guards it.
 type cursor struct {
 	*Entry
-	// The next three fields cache values derived from Entry. For a subscription that matches nothing, reading them from Entry
+	index int // in dispatcher.ordered
+	// The next fields cache values derived from Entry. For a subscription that matches nothing, reading them from Entry
 	// for each batch would take most of the CPU time.
-	passes    bool // the filter is cheap enough for the dispatcher to apply
-	signature filter.Signature
-	filtersAt int64 // the first offset that the current filter applies to
+	passes                   bool // the filter is cheap enough for the dispatcher to apply
+	signature, bodySignature filter.Signature
+	coveredBy                *filter.Fields // known to include the fields of the filter; may be nil
+	filtersAt                int64          // the first offset that the current filter applies to
 
 	offset int64 // all messages below this offset are processed
 	since  int64 // the cursor's timestamp in the next checkpoint (see delivery.since); 0 = none
@@ -85,7 +88,7 @@ type cursor struct {
 	worker  *worker            // nil until it is needed
 	stop    context.CancelFunc // cancels the worker's goroutine; nil if there is none
 	stalled bool
-	denied  signal          // set when a policy denies a delivery; see forgetDenial
+	denied  signal          // set when a policy denies a delivery; see forgetDenials
 	wrote   map[int64]int64 // the last offsets written to the queue, by partition
 }
 
@@ -185,6 +188,7 @@ func (d *dispatcher) close() (reached map[uint64]int64) {
 		return d.reached
 	}
 	d.started = false
+	d.topic.roster.leave(d)
 	reached = make(map[uint64]int64, len(d.cursors))
 	for _, c := range d.cursors {
 		c.worker.close()
@@ -230,7 +234,7 @@ func (d *dispatcher) awaitRoom(ctx context.Context) bool {
 // subscriptions that may want any of it. continues means that the batch was read together with the previous one.
 func (d *dispatcher) dispatch(b *follow.Batch, continues bool) {
 	k := &chunk{from: b.From, to: b.To}
-	wanted := len(d.topic.list().entries) > 0
+	wanted := d.topic.list().count > 0
 	if wanted {
 		k = d.newChunk(b)
 		k.continues = continues
@@ -299,7 +303,9 @@ func (c *cursor) skips(k *chunk) bool {
 		return false
 	}
 	for i := range k.publications {
-		if p := &k.publications[i]; p.signature&c.signature != 0 && c.Settings.mayAccept(p, k.cheap) {
+		p := &k.publications[i]
+		ruledOut := p.signature&c.signature == 0 || c.rulesOut(p.body)
+		if !ruledOut && c.Settings.mayAccept(p, k.cheap) {
 			return false
 		}
 	}
@@ -308,64 +314,81 @@ func (c *cursor) skips(k *chunk) bool {
 
 // refresh creates, updates and removes cursors to match the topic's current subscriptions. d.mu is held.
 func (d *dispatcher) refresh() {
-	if !d.started {
-		return
-	}
-	l := d.topic.list()
-	if l == d.listed {
+	if !d.started || d.topic.list() == d.listed {
 		return
 	}
 
-	before := d.cursors
-	d.listed = l
+	listed, changes := d.topic.roster.take(d)
+	d.listed = listed
 	d.relisted.send()
-	d.cursors = make(map[uint64]*cursor, len(l.entries))
-	d.ordered = make([]*cursor, 0, len(l.entries))
-
-	for _, e := range l.entries {
-		c := before[e.ID]
-		delete(before, e.ID)
-		if c == nil {
-			offset, listed := d.Saved.Cursors[e.ID]
-			if !listed {
-				offset = d.floor
-			}
-			c = &cursor{Entry: e, offset: max(offset, d.reached[e.ID]), since: d.Saved.Times[e.ID]}
-			d.clock.observe(c.since)
-			d.retention = retention{} // a new subscription can raise the topic's retention
+	d.forgetDenials()
+	for id, e := range changes {
+		switch c := d.cursors[id]; {
+		case e == nil && c == nil:
+		case e == nil:
+			d.removeCursor(c)
+		case c == nil:
+			d.updateCursor(d.addCursor(e), e)
+		default:
+			d.updateCursor(c, e)
 		}
-
-		if c.Settings != e.Settings {
-			c.skipped = mark{}
-			d.retention = retention{}
-		}
-		if start := e.Start(d.ID); start > c.offset {
-			c.offset = start
-			d.dirty.send()
-		}
-
-		c.forgetDenial()
-		c.Entry = e
-		d.cursors[e.ID] = c
-		d.ordered = append(d.ordered, c)
-		cheapFilter := e.Settings.Filter != nil && e.Settings.Err == nil && e.Settings.PolicyBytes <= cheapPolicy
-		c.passes = !e.Held && cheapFilter
-		c.signature = e.Settings.Filter.Signature()
-		c.filtersAt = e.Settings.firstOffset(d.ID)
-		d.wake(c)
 	}
+	d.topic.moved()
+}
 
-	// The remaining cursors belong to deleted subscriptions.
-	for _, c := range before {
-		if c.stop != nil {
-			c.stop() // the worker closes its writer
-		} else {
-			c.worker.close()
+// addCursor adds the cursor of a subscription that the dispatcher has not seen before. d.mu is held.
+func (d *dispatcher) addCursor(e *Entry) *cursor {
+	offset, listed := d.Saved.Cursors[e.ID]
+	if !listed {
+		offset = d.floor
+	}
+	c := &cursor{Entry: e, index: len(d.ordered), offset: max(offset, d.reached[e.ID]), since: d.Saved.Times[e.ID]}
+	d.cursors[e.ID] = c
+	d.ordered = append(d.ordered, c)
+	d.clock.observe(c.since)
+	d.retention = retention{} // a new subscription can raise the topic's retention
+	return c
+}
+
+// updateCursor gives a cursor the current state of its subscription. d.mu is held.
+func (d *dispatcher) updateCursor(c *cursor, e *Entry) {
+	if c.Settings != e.Settings {
+		d.retention = retention{}
+		// Skipped messages are examined again unless they keep their filter. Those below filtersAt keep theirs for good.
+		from := max(c.offset, c.filtersAt)
+		if e.Settings.Err != nil || !e.Settings.filtersBy(c.Settings.Filter, d.ID, from, c.skipped.offset) {
+			c.skipped = mark{}
 		}
+	}
+	if start := e.Start(d.ID); start > c.offset {
+		c.offset = start
 		d.dirty.send()
 	}
 
-	d.topic.moved()
+	c.Entry = e
+	cheapFilter := e.Settings.Filter != nil && e.Settings.Err == nil && e.Settings.PolicyBytes <= cheapPolicy
+	c.passes = !e.Held && cheapFilter
+	c.signature = e.Settings.Filter.Signature(filter.Attributes)
+	c.bodySignature = e.Settings.Filter.Signature(filter.Body)
+	c.coveredBy = nil
+	c.filtersAt = e.Settings.firstOffset(d.ID)
+	d.wake(c)
+}
+
+// removeCursor removes the cursor of a deleted subscription. d.mu is held.
+func (d *dispatcher) removeCursor(c *cursor) {
+	delete(d.cursors, c.ID)
+	last := len(d.ordered) - 1
+	d.ordered[last].index = c.index
+	d.ordered[c.index] = d.ordered[last]
+	d.ordered = slices.Delete(d.ordered, last, last+1)
+
+	if c.stop != nil {
+		c.stop() // the worker closes its writer
+	} else {
+		c.worker.close()
+	}
+	d.dirty.send()
 }
 
 // passed reports whether a caller can stop waiting for a subscription to deliver the message at an offset: the message
@@ -398,8 +421,8 @@ func (d *dispatcher) addPositions(positions map[uint64]map[int64]int64) (unconfi
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.refresh()
-	for id, c := range d.cursors {
-		if byPartition := positions[id]; byPartition != nil {
+	for id, byPartition := range positions {
+		if c := d.cursors[id]; c != nil {
 			byPartition[d.ID] = c.position()
 			unconfirmed = unconfirmed || c.position() > c.offset
 		}
@@ -422,10 +445,13 @@ func (d *dispatcher) addLags(ctx context.Context, statuses map[uint64]*Status) (
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for id, c := range d.cursors {
-		s := statuses[id]
+	for id, s := range statuses {
+		c := d.cursors[id]
+		if c == nil {
+			continue
+		}
 		lag := max(end, d.head.offset) - c.position()
-		if s == nil || lag <= 0 {
+		if lag <= 0 {
 			continue
 		}
 		s.Lag += lag

@@ -2,7 +2,8 @@
 // subscriptions of a topic, and keeps a cursor (the next offset to deliver) for each subscription. It knows nothing
 // of the catalog or the SNS API: a Source lists the subscriptions and finds their queues. See ADR 45.
 //
-// Create a [Topic] with [New] for each SNS topic, and call [Topic.Changed] when its subscriptions change.
+// Create a [Topic] with [New] for each SNS topic, and call [Topic.Changed] when its subscriptions change. It passes
+// only the changes to its dispatchers (roster.go).
 //
 // A Topic is the follow.Follower of an SNS topic's consumer. It runs a dispatcher for each partition
 // (dispatcher.go). The dispatcher reads new messages, decodes them (decode.go), and skips the
@@ -23,8 +24,8 @@
 // # Goroutines and locks
 //
 // A dispatcher has three goroutines, one more while subscriptions catch up, and one for each subscription
-// with work. Topic.Follow joins them. The lock order is dispatcher.mu, Topic.listing, then Topic.mu or
-// cache.mu. No lock is held during I/O.
+// with work. Topic.Follow joins them. The lock order is dispatcher.mu, roster.mu, then Topic.mu or
+// cache.mu. sharedBody.mu precedes cache.mu. No lock is held during I/O.
 //
 // # Invariants
 //

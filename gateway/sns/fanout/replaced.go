@@ -1,5 +1,7 @@
 package fanout
 
+import "sqsgate/gateway/sns/filter"
+
 // Replaced holds settings that a subscription had before a change. They still apply to the messages that were published
 // under them.
 type Replaced struct {
@@ -26,6 +28,18 @@ func (s *Settings) firstOffset(partition int64) (first int64) {
 		first = max(first, r.Ends[partition])
 	}
 	return first
+}
+
+// filtersBy reports whether one policy applies to all messages of a partition at the offsets [from, to).
+func (s *Settings) filtersBy(policy *filter.Policy, partition, from, to int64) bool {
+	for _, r := range s.Replaced {
+		end := r.Ends[partition]
+		if from < min(end, to) && !r.Filter.Equal(policy) {
+			return false
+		}
+		from = max(from, end)
+	}
+	return from >= to || s.Filter.Equal(policy)
 }
 
 // format gives a step its record for the subscribed queue, or the reason why there is none. A message keeps the format

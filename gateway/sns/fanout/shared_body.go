@@ -9,39 +9,13 @@ import (
 	"sqsgate/gateway/sns/filter"
 )
 
-// bodyFields caches the fields that a topic's filter policies test in message bodies.
-type bodyFields struct {
-	mu     sync.Mutex
-	listed *listing
-	fields *filter.Fields
-}
-
-// of returns the fields of the listed subscriptions, or nil if none of them filters on the body.
-func (b *bodyFields) of(l *listing) *filter.Fields {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if l == b.listed {
-		return b.fields
-	}
-
-	policies := make([]*filter.Policy, len(l.entries))
-	for i, e := range l.entries {
-		policies[i] = e.Settings.Filter
-	}
-	// Cached messages refer to their fields, so avoid a second copy.
-	if fields := filter.FieldsOf(policies); !fields.Equal(b.fields) {
-		b.fields = fields
-	}
-	b.listed = l
-	return b.fields
-}
-
 // sharedBody is a cached message's body, parsed once for all filter policies.
 type sharedBody struct {
-	cache  *cache
-	chunk  *chunk
-	fields *filter.Fields
-	cheap  *filter.Document // the document, if it was ready when the chunk was added and is quick to filter
+	cache     *cache
+	chunk     *chunk
+	fields    *filter.Fields
+	cheap     *filter.Document // the document, if it was ready when the chunk was added and is quick to filter
+	signature filter.Signature // of cheap
 
 	mu       sync.Mutex // held while the body is parsed
 	unshared bool       // the body has no document
@@ -62,9 +36,12 @@ func (c *cache) shareBodies(k *chunk, fields *filter.Fields) {
 	for i := range k.publications {
 		p := &k.publications[i]
 		p.body = &sharedBody{cache: c, chunk: k, fields: fields}
-		if p.Cheap(math.MaxInt) {
-			p.document()
-			p.body.cheap = p.body.light
+		if !p.Cheap(math.MaxInt) {
+			continue
+		}
+		if d := p.document(); d != nil && isLight(d) {
+			p.body.cheap = d
+			p.body.signature = d.Signature()
 		}
 	}
 }
@@ -85,7 +62,7 @@ func (p *Publication) document() *filter.Document {
 		d = b.fields.Read(text)
 	}
 	switch {
-	case d != nil && d.Weight() > cheapPublication:
+	case d != nil && !isLight(d):
 		b.heavy = weak.Make(d)
 	case d != nil && b.cache.grow(b.chunk, int64(d.Bytes())):
 		b.light = d
@@ -94,6 +71,21 @@ func (p *Publication) document() *filter.Document {
 		return nil
 	}
 	return d
+}
+
+// isLight reports whether a document is quick to filter.
+func isLight(d *filter.Document) bool { return d.Weight() <= cheapPublication }
+
+// rulesOut reports whether the signature of a body shows that the filter policy rejects it. b may be nil.
+func (c *cursor) rulesOut(b *sharedBody) bool {
+	if b == nil || b.cheap == nil || b.signature&c.bodySignature != 0 {
+		return false
+	}
+	if c.coveredBy != b.fields && !b.cheap.Covers(c.Settings.Filter) {
+		return false
+	}
+	c.coveredBy = b.fields
+	return true
 }
 
 // accepts reports whether the filter policy accepts a message.

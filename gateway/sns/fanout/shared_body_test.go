@@ -5,29 +5,36 @@ import (
 	"compress/gzip"
 	"fmt"
 	"math"
+	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"weak"
 
 	"sqsgate/codec"
+	"sqsgate/consumer/follow"
 	"sqsgate/gateway/sns/filter"
 	"sqsgate/gateway/sns/notification"
 	"sqsgate/internal/testing/testcheck"
 )
 
-func onBody(t *testing.T, policy string) *Settings {
+func onBody(t testing.TB, policy string) *Settings {
 	t.Helper()
 	parsed, err := filter.Parse(policy, filter.Body)
 	testcheck.Must(t, err)
 	return &Settings{Subscription: notification.Subscription{Filter: parsed}}
 }
 
-func listingOf(all ...*Settings) *listing {
-	l := new(listing)
-	for _, s := range all {
-		l.entries = append(l.entries, &Entry{Settings: s})
+// entriesOf returns subscriptions with the IDs 1, 2 and so on.
+func entriesOf(all ...*Settings) map[uint64]*Entry {
+	entries := make(map[uint64]*Entry)
+	for i, s := range all {
+		e := entryWith(s)
+		e.ID = uint64(i + 1)
+		entries[e.ID] = e
 	}
-	return l
+	return entries
 }
 
 func gzipped(t *testing.T, text string) codec.Record {
@@ -46,7 +53,9 @@ func cached(c *cache, s *shelf, r codec.Record, subscriptions ...*Settings) *Pub
 	p := &k.publications[0]
 	p.Record = r
 	p.Decode(codec.Encodings{})
-	c.shareBodies(k, new(bodyFields).of(listingOf(subscriptions...)))
+	var subscribed roster
+	subscribed.apply(entriesOf(subscriptions...))
+	c.shareBodies(k, subscribed.bodyFields())
 	c.add(s, k)
 	return p
 }
@@ -132,17 +141,93 @@ func TestEvictedChunkIsNotCharged(t *testing.T) {
 }
 
 func TestBodyFieldsFollowTheSubscriptions(t *testing.T) {
-	var b bodyFields
+	var r roster
+	after := func(changes map[uint64]*Entry) *filter.Fields {
+		r.apply(changes)
+		return r.bodyFields()
+	}
 	a := onBody(t, `{"a":[1]}`)
-	first := b.of(listingOf(a))
-	if b.of(listingOf(a, onBody(t, `{"a":[2]}`))) != first {
+	first := after(entriesOf(a))
+	if after(entriesOf(a, onBody(t, `{"a":[2]}`))) != first {
 		t.Error("equal fields are not reused")
 	}
-	other := onBody(t, `{"b":[1]}`)
-	if !b.of(listingOf(a, other)).Read([]byte(`{}`)).Covers(other.Filter) {
-		t.Error("a new subscription's field is not read")
+	other := onBody(t, `{"b":[{"exists":false}]}`)
+	if !after(entriesOf(a, other)).Read([]byte(`{}`)).Covers(other.Filter) {
+		t.Error("a changed subscription's field is not read")
 	}
-	if b.of(listingOf(&Settings{})) != nil {
+	if d := after(map[uint64]*Entry{2: nil}).Read([]byte(`{}`)); d.Covers(other.Filter) || !d.Covers(a.Filter) {
+		t.Error("the fields are not those of the remaining subscription")
+	}
+	if after(entriesOf(&Settings{})) != nil {
 		t.Error("bodies are parsed for a subscription without a filter")
+	}
+}
+
+// A signature knows only the values of the fields that were read.
+func TestSignatureRulesOutOnlyBodiesWhoseFieldsWereRead(t *testing.T) {
+	wants, other, later := onBody(t, `{"a":["x"]}`), onBody(t, `{"a":["y"]}`), onBody(t, `{"b":["z"]}`)
+	p := cached(&cache{limit: 1 << 20}, new(shelf), codec.Record{Codec: codec.Raw, Data: []byte(`{"a":"x","b":"z"}`)}, wants, other)
+
+	d := new(dispatcher)
+	c := cursorWith(d, other)
+	if !c.rulesOut(p.body) {
+		t.Error("the signature does not rule out another value")
+	}
+	for _, settings := range []*Settings{later, wants, {}} {
+		d.updateCursor(c, entryWith(settings))
+		if c.rulesOut(p.body) {
+			t.Errorf("the signature rules out a message that %v accepts", settings.Filter)
+		}
+	}
+}
+
+func TestHeavyDocumentIsSharedButNotKept(t *testing.T) {
+	wants, other := onBody(t, `{"a":[1]}`), onBody(t, `{"a":[2]}`)
+	c := &cache{limit: 8 << 20}
+	p := cached(c, new(shelf), codec.Record{Codec: codec.Raw, Data: []byte(`{"a":[` + strings.Repeat("0,", 100_000) + `1]}`)}, wants, other)
+
+	inUse := p.document()
+	runtime.GC()
+	if inUse == nil || p.document() != inUse {
+		t.Fatal("two subscriptions do not share the document")
+	}
+
+	watched := weak.Make(inUse)
+	runtime.GC()
+	if watched.Value() != nil || c.size() != 0 {
+		t.Errorf("the cached message keeps its unused document, and the cache counts %d bytes", c.size())
+	}
+	if !wants.accepts(p) || other.accepts(p) {
+		t.Error("the result changes once the document has been collected")
+	}
+}
+
+// BenchmarkLongArraysBehindSlowQueues caches 400 messages of 240 KB, each with one long array that twenty subscriptions
+// filter on. It reports the memory that stays in use, as a multiple of the bodies' size.
+func BenchmarkLongArraysBehindSlowQueues(b *testing.B) {
+	const messages, subscriptions, bodyBytes = 400, 20, 240_000
+	body := []byte(`{"a":[0`)
+	for n := 10_000; len(body) < bodyBytes; n++ {
+		body = fmt.Appendf(body, ",%d", n)
+	}
+	body = append(body, "]}"...)
+	inUse := func() float64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return float64(stats.HeapAlloc)
+	}
+
+	for b.Loop() {
+		opts := Options{MessageID: func(int64, int64) string { return "id" }}
+		d := &dispatcher{topic: &Topic{opts: opts}, cache: &cache{limit: math.MaxInt32}}
+		d.topic.roster.apply(entriesOf(slices.Repeat([]*Settings{onBody(b, `{"a":[0]}`)}, subscriptions)...))
+		before := inUse()
+		for offset := range int64(messages) {
+			m := follow.Message{Offset: offset, Record: codec.Record{Codec: codec.Raw, Data: body}}
+			d.cache.add(&d.shelf, d.newChunk(&follow.Batch{From: offset, To: offset + 1, Messages: []follow.Message{m}}))
+		}
+		b.ReportMetric((inUse()-before)/(messages*bodyBytes), "memory/bodies")
+		runtime.KeepAlive(d)
 	}
 }

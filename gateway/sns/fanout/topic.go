@@ -19,12 +19,13 @@ import (
 
 // Source provides the subscriptions of one topic.
 type Source interface {
-	// Version changes whenever Entries may have changed.
+	// Version changes whenever a subscription or a queue may have changed.
 	Version() int64
-	// Entries returns the subscriptions from memory. Calls do not overlap. An unchanged subscription
-	// keeps its Subscription and its Settings.
-	Entries() []*Entry
-	// Confirm waits until Entries and queue lookups reflect every change that any gateway acknowledged before the call. It
+	// Changes returns, by ID and from memory, the subscriptions that may have changed since the last call, with nil for a
+	// deleted one. The first call returns all. Calls do not overlap. A subscription keeps its Subscription, and its
+	// Settings while they are unchanged.
+	Changes() map[uint64]*Entry
+	// Confirm waits until Changes and queue lookups reflect every change that any gateway acknowledged before the call. It
 	// must time out by itself.
 	Confirm(ctx context.Context) error
 }
@@ -64,11 +65,8 @@ type Options struct {
 type Topic struct {
 	opts     Options
 	source   *partition.Source // shared by all the topic's deliveries, to limit their new producer IDs
-	listing  sync.Mutex        // held during Source.Entries
-	listed   atomic.Pointer[listing]
+	roster   roster
 	progress atomic.Pointer[chan struct{}] // closed when a cursor moves; nil unless somebody waits
-
-	bodyFields bodyFields
 
 	mu          sync.Mutex
 	dispatchers map[int64]*dispatcher
@@ -76,30 +74,18 @@ type Topic struct {
 	finished    map[int64]bool             // split partitions in which every cursor is durably at the end
 }
 
-type listing struct {
-	version int64
-	entries []*Entry
-}
-
 // New returns a Topic, which does nothing until a consumer calls Follow.
 func New(o Options) *Topic {
 	return &Topic{opts: o, source: partition.NewSource(), dispatchers: make(map[int64]*dispatcher), finished: make(map[int64]bool), reached: make(map[int64]map[uint64]int64)}
 }
 
-// list returns the current subscriptions.
-func (t *Topic) list() *listing {
-	if l := t.listed.Load(); l != nil && l.version == t.opts.Source.Version() {
-		return l
-	}
-	t.listing.Lock()
-	defer t.listing.Unlock()
-	l := t.listed.Load()
-	version := t.opts.Source.Version()
-	if l == nil || l.version != version {
-		l = &listing{version, t.opts.Source.Entries()}
-		t.listed.Store(l)
-	}
-	return l
+// list brings the roster up to date, and returns its state.
+func (t *Topic) list() *listing { return t.roster.update(t.opts.Source) }
+
+// entries returns the current subscription with an ID if it exists, or all for AllSubscriptions.
+func (t *Topic) entries(id uint64) []*Entry {
+	t.list()
+	return t.roster.selected(id)
 }
 
 // Changed applies changes to the subscriptions now. Without this call, they take effect when the next message is read.
@@ -114,13 +100,13 @@ func (t *Topic) Changed() {
 
 // Busy implements follow.Follower.
 func (t *Topic) Busy() bool {
-	l := t.listed.Load()
-	return l != nil && len(l.entries) > 0
+	l := t.roster.listed.Load()
+	return l != nil && l.count > 0
 }
 
 // Start implements follow.Follower.
 func (t *Topic) Start(partition int64, saved follow.Checkpoint) int64 {
-	entries := t.list().entries
+	entries := t.entries(AllSubscriptions)
 	if len(entries) == 0 {
 		return 0
 	}
@@ -246,10 +232,10 @@ func (t *Topic) Await(ctx context.Context, id uint64, published map[int64]int64)
 // owedIfUnknown stands for the number of a subscription's pending messages in a partition that is not being delivered yet.
 const owedIfUnknown = 1
 
-// Positions returns the offset of the next message that each subscription has to process, by ID and partition. It omits the
-// positions that are not known, as in a partition that is not being delivered yet.
-func (t *Topic) Positions(ctx context.Context) map[uint64]map[int64]int64 {
-	positions, unconfirmed := t.positions()
+// Positions returns the offset of the next message that one subscription or each of AllSubscriptions has to process, by ID
+// and partition. It omits the positions that are not known, as in a partition that is not being delivered yet.
+func (t *Topic) Positions(ctx context.Context, id uint64) map[uint64]map[int64]int64 {
+	positions, unconfirmed := t.positions(id)
 	if !unconfirmed {
 		return positions
 	}
@@ -258,11 +244,11 @@ func (t *Topic) Positions(ctx context.Context) map[uint64]map[int64]int64 {
 	if t.opts.Source.Confirm(ctx) != nil { // the catalog logs why it cannot be read
 		return nil
 	}
-	positions, _ = t.positions()
+	positions, _ = t.positions(id)
 	return positions
 }
 
-func (t *Topic) positions() (positions map[uint64]map[int64]int64, unconfirmed bool) {
+func (t *Topic) positions(id uint64) (positions map[uint64]map[int64]int64, unconfirmed bool) {
 	t.mu.Lock()
 	finished := make(map[int64]int64, len(t.finished))
 	for partition := range t.finished {
@@ -271,7 +257,7 @@ func (t *Topic) positions() (positions map[uint64]map[int64]int64, unconfirmed b
 	t.mu.Unlock()
 
 	positions = make(map[uint64]map[int64]int64)
-	for _, e := range t.list().entries {
+	for _, e := range t.entries(id) {
 		positions[e.ID] = maps.Clone(finished)
 	}
 	for _, d := range t.all() {
@@ -280,12 +266,12 @@ func (t *Topic) positions() (positions map[uint64]map[int64]int64, unconfirmed b
 	return positions, unconfirmed
 }
 
-// Statuses returns the status of each subscription by ID. It asks the server for a partition's end
+// Statuses returns the status of one subscription or of AllSubscriptions, by ID. It asks the server for a partition's end
 // offset only if the dispatcher has not caught up with it.
-func (t *Topic) Statuses(ctx context.Context) (map[uint64]*Status, error) {
+func (t *Topic) Statuses(ctx context.Context, id uint64) (map[uint64]*Status, error) {
 	t.Changed() // withdraws the denials of policies that may have changed
 	statuses := make(map[uint64]*Status)
-	for _, e := range t.list().entries {
+	for _, e := range t.entries(id) {
 		statuses[e.ID] = new(e.Status())
 	}
 	dispatchers := t.all()

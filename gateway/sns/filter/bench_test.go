@@ -19,7 +19,7 @@ func BenchmarkBody(b *testing.B) {
 					for i := range policies {
 						policies[i] = mustParse(b, fmt.Sprintf(format, i), Body)
 					}
-					fields := FieldsOf(policies)
+					fields := fieldsOf(policies)
 
 					b.ReportAllocs()
 					for b.Loop() {

@@ -2,8 +2,8 @@
 //
 // [Parse] checks a policy against AWS's limits and returns AWS's error texts. [Policy.Match] tests
 // the attributes or the JSON body of a message. To test one body against many policies, collect their
-// fields with [FieldsOf], and read the body once into a [Document]. The package does no I/O, and its
-// values are immutable.
+// fields in a [Tally], and read the body once into a [Document]. The package does no I/O, and its
+// other values are immutable.
 //
 // A policy is a list of branches, one for each choice among its $or alternatives. It matches if all
 // terms of one branch hold. A term names a field by its dotted path, so {"a":{"b":1}} and {"a.b":1}

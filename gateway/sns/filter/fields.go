@@ -1,6 +1,7 @@
 package filter
 
 import (
+	"maps"
 	"slices"
 	"sort"
 	"strings"
@@ -21,51 +22,81 @@ type field struct {
 // sortedTerms is the number of terms from which a field's values are sorted.
 const sortedTerms = 16
 
-// FieldsOf returns the fields that the policies test in a body, or nil if there are none. It ignores nil policies.
-func FieldsOf(policies []*Policy) *Fields {
-	var terms []*term
-	for _, p := range policies {
-		if p != nil && p.scope == Body {
-			terms = append(terms, p.terms...)
+// Tally holds the fields that a changing set of policies tests in a body. It ignores other policies, and nil. The zero
+// value is empty. It is not safe for concurrent use.
+type Tally struct {
+	uses   map[string]fieldUse // by path
+	fields *Fields
+	stale  bool // fields may differ from uses
+}
+
+// fieldUse counts the terms that test a field, and those of them that have {"exists": false}.
+type fieldUse struct{ terms, absent int }
+
+func (u fieldUse) field(path string) field {
+	return field{path: path, absent: u.absent > 0, sorted: u.terms >= sortedTerms}
+}
+
+// Add adds a policy.
+func (t *Tally) Add(p *Policy) { t.count(p, 1) }
+
+// Remove removes a policy that was added.
+func (t *Tally) Remove(p *Policy) { t.count(p, -1) }
+
+func (t *Tally) count(p *Policy, delta int) {
+	if p == nil || p.scope != Body {
+		return
+	}
+	if t.uses == nil {
+		t.uses = make(map[string]fieldUse)
+	}
+
+	for _, term := range p.terms {
+		use := t.uses[term.path]
+		use.terms += delta
+		if term.absent {
+			use.absent += delta
+		}
+		t.uses[term.path] = use
+		if use.terms == 0 {
+			delete(t.uses, term.path)
 		}
 	}
-	if len(terms) == 0 {
+	t.stale = true
+}
+
+// Fields returns the fields of the policies, or nil if there are none. Documents refer to their fields, so it returns
+// the same value while they are unchanged.
+func (t *Tally) Fields() *Fields {
+	if !t.stale {
+		return t.fields
+	}
+	t.stale = false
+	if len(t.uses) == 0 {
+		t.fields = nil
 		return nil
 	}
-	sortByPath(terms)
-	return newFields(terms)
-}
 
-func sortByPath(terms []*term) {
-	slices.SortFunc(terms, func(a, b *term) int { return strings.Compare(a.path, b.path) })
-}
-
-// newFields returns the fields of terms that are sorted by path.
-func newFields(terms []*term) *Fields {
 	all := new(Fields)
-	for len(terms) > 0 {
-		f := field{path: terms[0].path}
-		n := 0
-		for ; n < len(terms) && terms[n].path == f.path; n++ {
-			f.absent = f.absent || terms[n].absent
+	for i, path := range slices.Sorted(maps.Keys(t.uses)) {
+		all.list = append(all.list, t.uses[path].field(path))
+		if all.list[i].absent {
+			all.absent = append(all.absent, int32(i))
 		}
-		f.sorted = n >= sortedTerms
-		terms = terms[n:]
-
-		if f.absent {
-			all.absent = append(all.absent, int32(len(all.list)))
-		}
-		all.list = append(all.list, f)
 	}
-	return all
+	if t.fields == nil || !slices.Equal(all.list, t.fields.list) {
+		t.fields = all
+	}
+	return t.fields
 }
 
-// Equal reports whether two sets read the same documents. Either may be nil.
-func (f *Fields) Equal(other *Fields) bool {
-	if f == nil || other == nil {
-		return f == other
+// fieldsOf returns the fields that the policies test in a body, or nil if there are none.
+func fieldsOf(policies []*Policy) *Fields {
+	var all Tally
+	for _, p := range policies {
+		all.Add(p)
 	}
-	return slices.Equal(f.list, other.list)
+	return all.Fields()
 }
 
 // find returns the index of a term's field, or false if the set lacks what the term needs.

@@ -140,7 +140,7 @@ func TestMatchAttributes(t *testing.T) {
 		if got := p.Match([]byte(`{"a":"x","b":1}`), c.attributes); got != c.want {
 			t.Errorf("%s on %s = %v", c.policy, c.attributes, got)
 		}
-		if c.want && p.Signature()&SignatureOf(c.attributes) == 0 {
+		if c.want && p.Signature(Attributes)&SignatureOf(c.attributes) == 0 {
 			t.Errorf("the signature of %s rules out %s", c.policy, c.attributes)
 		}
 	}
@@ -231,7 +231,7 @@ func TestBodyWithTooManyValuesIsDeliveredButNotSelected(t *testing.T) {
 }
 
 func TestDocumentKeepsOnlyTheTestedValues(t *testing.T) {
-	fields := FieldsOf([]*Policy{nil, mustParse(t, `{"tenant":["a"],"items":{"gift":[true]}}`, Body), mustParse(t, `{"note":["a"]}`, Attributes)})
+	fields := fieldsOf([]*Policy{nil, mustParse(t, `{"tenant":["a"],"items":{"gift":[true]}}`, Body), mustParse(t, `{"note":["a"]}`, Attributes)})
 	d := fields.Read([]byte(`{"tenant":"a","note":"` + strings.Repeat("x", 9000) + `","items":[` + numbered(`{"sku":[%d]}`, 9000) + `]}`))
 	if d.Bytes() > 256 || d.Weight() != 3 {
 		t.Errorf("the document has %d bytes and the weight %d, want those of one short value", d.Bytes(), d.Weight())
@@ -240,6 +240,30 @@ func TestDocumentKeepsOnlyTheTestedValues(t *testing.T) {
 	for policy, want := range map[string]bool{`{"tenant":[1]}`: true, `{"tenant":[{"exists":false}]}`: false, `{"tenant":[1],"note":[1]}`: false} {
 		if got := d.Covers(mustParse(t, policy, Body)); got != want || d.Covers(mustParse(t, policy, Attributes)) {
 			t.Errorf("Covers(%s) = %v, want %v, and only for the body", policy, got, want)
+		}
+	}
+}
+
+func TestDocumentOfALongArrayIsCompact(t *testing.T) {
+	const count = 30_000
+	fields := fieldsOf([]*Policy{mustParse(t, `{"k":[1]}`, Body)})
+	body := []byte(`{"k":[` + numbered("%d", count) + `]}`)
+	if got := fields.Read(body).Bytes(); got > 17*count {
+		t.Errorf("%d numbers take %d bytes", count, got)
+	}
+}
+
+func TestValuesSurvivePacking(t *testing.T) {
+	tokens := []string{`null`, `true`, `false`, `""`, `"text"`, `0`, `-1.5`, `1e999`, `9007199254740993`, `-9223372036854775807`, `"last"`}
+	values := make([]value, len(tokens))
+	var texts []byte
+	for i, token := range tokens {
+		values[i], texts = pack(tokenScalar([]byte(token)), int32(i), top, texts)
+	}
+
+	for i, token := range tokens {
+		if got := values[i].unpack(string(texts)); got != tokenScalar([]byte(token)) || values[i].field() != int32(i) {
+			t.Errorf("%s has become %+v in field %d", token, got, values[i].field())
 		}
 	}
 }

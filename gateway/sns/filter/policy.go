@@ -44,14 +44,23 @@ func ParseScope(text string) (Scope, error) {
 
 // Policy is a parsed filter policy. It is safe for concurrent use. A nil Policy matches every message.
 type Policy struct {
+	text     string
 	scope    Scope
 	branches []branch
 	terms    []*term // sorted by path
-	fields   *Fields
+	fields   *Fields // nil unless the scope is Body
 }
 
 // Scope returns the part of a message that the policy tests.
 func (p *Policy) Scope() Scope { return p.scope }
+
+// Equal reports whether two policies have the same text and scope. Either may be nil.
+func (p *Policy) Equal(other *Policy) bool {
+	if p == nil || other == nil {
+		return p == other
+	}
+	return p.scope == other.scope && p.text == other.text
+}
 
 // branch is a list of terms that must hold together. The limits allow maxCombinations branches of maxKeys terms.
 type branch []*term
@@ -152,8 +161,10 @@ func (p *parser) policy(text string) (*Policy, error) {
 	if err != nil {
 		return nil, err
 	}
-	sortByPath(p.terms)
-	return &Policy{scope: p.scope, branches: branches, terms: p.terms, fields: newFields(p.terms)}, nil
+	slices.SortFunc(p.terms, func(a, b *term) int { return strings.Compare(a.path, b.path) })
+	policy := &Policy{text: text, scope: p.scope, branches: branches, terms: p.terms}
+	policy.fields = fieldsOf([]*Policy{policy})
+	return policy, nil
 }
 
 // object parses the keys of an object at a nesting level, which is 1 at the top.

@@ -131,7 +131,7 @@ func TestSharedDocumentAgreesWithTheNaiveMatcher(t *testing.T) {
 		g := generator{rand.New(rand.NewPCG(seed, 0))}
 		texts, policies := g.policies(50, Body)
 		known := 1 + g.IntN(len(policies))
-		fields := FieldsOf(slices.Repeat(policies[:known], 1+sortedTerms*g.IntN(2)))
+		fields := fieldsOf(slices.Repeat(policies[:known], 1+sortedTerms*g.IntN(2)))
 
 		for range 4 {
 			body := g.object(2)
@@ -145,7 +145,10 @@ func TestSharedDocumentAgreesWithTheNaiveMatcher(t *testing.T) {
 				if covers := shared.Covers(p); (i < known && !covers) || (covers && shared.Match(p) != want) {
 					t.Fatalf("seed %d: %s on the shared %s: covered = %v, want the result %v", seed, texts[i], body, covers, want)
 				}
-				if p.Signature()&SignatureOf(nil) == 0 {
+				if want && shared.Covers(p) && p.Signature(Body)&shared.Signature() == 0 {
+					t.Fatalf("seed %d: the signature of %s rules out %s", seed, texts[i], body)
+				}
+				if p.Signature(Attributes)&SignatureOf(nil) == 0 {
 					t.Fatalf("seed %d: the signature of %s rules out a body", seed, texts[i])
 				}
 			}
@@ -168,7 +171,7 @@ func TestAttributesAndSignaturesAgreeWithTheNaiveMatcher(t *testing.T) {
 				if got := p.Match(nil, list); got != want {
 					t.Fatalf("seed %d: %s on %s = %v", seed, texts[i], list, got)
 				}
-				if want && p.Signature()&SignatureOf(list) == 0 {
+				if want && p.Signature(Attributes)&SignatureOf(list) == 0 {
 					t.Fatalf("seed %d: the signature of %s rules out %s", seed, texts[i], list)
 				}
 			}

@@ -7,8 +7,8 @@ import (
 	"sqsgate/codec"
 )
 
-// Signature is a small Bloom filter of attribute values. For a policy that requires exact strings, it rules out
-// most messages without evaluating the policy. A policy can match a message only if their signatures share a bit.
+// Signature is a small Bloom filter of the values in attributes or in a body. For a policy that requires exact strings,
+// it rules out most messages without evaluating the policy. A policy can match a message only if their signatures share a bit.
 type Signature uint64
 
 const (
@@ -34,9 +34,27 @@ func SignatureOf(attributes []codec.Attribute) Signature {
 	return s
 }
 
-// Signature returns the signature of the policy.
-func (p *Policy) Signature() Signature {
-	if p == nil || p.scope == Body {
+// maxSignedValues is the number of values above which a document's signature would rule out too little to be worth its time.
+const maxSignedValues = 64
+
+// Signature returns the signature of the body. It applies only to the policies that the document covers.
+func (d *Document) Signature() Signature {
+	if len(d.values) > maxSignedValues {
+		return anything
+	}
+
+	s := anyMessage
+	for i := range d.values {
+		if v := d.values[i].unpack(d.texts); v.kind == scalarString {
+			s |= signatureOf([]byte(v.text))
+		}
+	}
+	return s
+}
+
+// Signature returns the signature of the policy for one part of a message.
+func (p *Policy) Signature(part Scope) Signature {
+	if p == nil || p.scope != part {
 		return anything
 	}
 

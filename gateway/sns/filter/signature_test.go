@@ -25,8 +25,8 @@ func TestSignatureRulesOutNoMatch(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !p.Match(nil, attributes) || p.Signature()&SignatureOf(attributes) == 0 {
-			t.Errorf("%s: matches %v, signatures %x and %x", policy, p.Match(nil, attributes), p.Signature(), SignatureOf(attributes))
+		if !p.Match(nil, attributes) || p.Signature(Attributes)&SignatureOf(attributes) == 0 {
+			t.Errorf("%s: matches %v, signatures %x and %x", policy, p.Match(nil, attributes), p.Signature(Attributes), SignatureOf(attributes))
 		}
 	}
 }
@@ -38,7 +38,7 @@ func TestSignatureRulesOutMostPolicies(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if p.Signature()&message != 0 {
+		if p.Signature(Attributes)&message != 0 {
 			left++
 		}
 	}

@@ -69,8 +69,11 @@ func (h *Handler) visibleTopics(ctx context.Context, c *request.Call, after stri
 // visibleSubscriptions returns the subscriptions of a topic for which the caller is already authorized. If topic is
 // "", it returns those of all topics that the caller may use.
 func (h *Handler) visibleSubscriptions(ctx context.Context, c *request.Call, topic, after string) ([]topics.Subscription, error) {
-	list, err := h.topics.Subscriptions(ctx, topic, after, listLimit(c))
-	return slices.DeleteFunc(list, func(sub topics.Subscription) bool { return topic == "" && !c.May(sub.Topic) }), err
+	if topic != "" {
+		return h.topics.Subscriptions(ctx, topic, after, sns.PageSize+1)
+	}
+	list, err := h.topics.Subscriptions(ctx, "", after, listLimit(c))
+	return slices.DeleteFunc(list, func(sub topics.Subscription) bool { return !c.May(sub.Topic) }), err
 }
 
 // listLimit returns how many items a list must fetch to fill a page and detect the next page. With authentication,

@@ -256,7 +256,7 @@ func TestBodyFilterAcceptsWhatItCannotExamine(t *testing.T) {
 			if cached {
 				p.Decode(codec.Encodings{})
 				p.KeepText(func(int) bool { return true })
-				if p.Signature()&policy.Signature() == 0 {
+				if p.Signature()&policy.Signature(filter.Attributes) == 0 {
 					t.Errorf("%s: the signatures rule the message out", name)
 				}
 			}

@@ -11,7 +11,11 @@
 // Delivery depends on what held when a message was published. A subscription therefore stores its replaced settings
 // (replaced.go), and the Service remembers when the policies of queues changed (policy_changes.go).
 //
+// A call on one subscription does not visit the others. The index (index.go) and the deliveries apply only the catalog's
+// latest changes.
+//
 // One goroutine (service.go) starts the consumers. It runs only while there are subscriptions. Service.mu guards the
 // maps of running deliveries, and is not held during I/O. Service.targets serializes the subscription changes that
-// could create a delivery loop. No lock is taken while queues.mu or policyChanges.mu is held.
+// could create a delivery loop. No lock is taken while queues.mu or policyChanges.mu is held, and only the catalog's
+// while index.mu is held.
 package topics

@@ -3,6 +3,7 @@ package topics
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"sqsgate/consumer"
@@ -27,8 +28,9 @@ func (s *Service) fanOut(topic *catalog.Queue) *fanout.Topic {
 	f := s.fanOuts[topic.Incarnation]
 	if f == nil {
 		q := *topic
+		source := &source{s: s, topic: q, parsed: make(map[string]parsedEntry)}
 		f = fanout.New(fanout.Options{
-			Path: q.Topic, Source: &source{s: s, topic: q}, Budget: s.budget, Pool: s.opts.Pool, Clock: s.opts.Clock, FIFO: q.FIFO, Encodings: s.opts.Encodings,
+			Path: q.Topic, Source: source, Budget: s.budget, Pool: s.opts.Pool, Clock: s.opts.Clock, FIFO: q.FIFO, Encodings: s.opts.Encodings,
 			MessageID:      func(partition, offset int64) string { return q.MessageID(s.opts.Database, partition, offset) },
 			SequenceNumber: q.SequenceNumber,
 			Wrote:          s.opts.Consumer.Wrote,
@@ -39,15 +41,15 @@ func (s *Service) fanOut(topic *catalog.Queue) *fanout.Topic {
 }
 
 type source struct {
-	s      *Service
-	topic  catalog.Queue
-	parsed map[uint64]parsedEntry // the result of the last Entries, by incarnation
+	s        *Service
+	topic    catalog.Queue
+	revision catalog.Revision
+	parsed   map[string]parsedEntry // the subscriptions that Changes has reported, by name
 }
 
 // parsedEntry is a subscription with the stored values that its settings were parsed from.
 type parsedEntry struct {
 	*fanout.Entry
-	stage         entry.Stage
 	attributes    map[string]string
 	expiredBefore time.Time
 }
@@ -62,46 +64,61 @@ func (o *source) Confirm(ctx context.Context) error {
 	return o.s.entries.CatchUp(ctx)
 }
 
-// Entries implements fanout.Source.
-func (o *source) Entries() (list []*fanout.Entry) {
-	name, _ := NameOf(o.topic.Name)
-	before := o.parsed
-	o.parsed = make(map[uint64]parsedEntry, len(before))
-	list = make([]*fanout.Entry, 0, len(before))
-	var changed []catalog.Queue // parsed after the loop, which holds the catalog's lock
-	for q, d := range o.s.entries.Subscriptions(entry.SubscriptionsOf(name)) {
-		if d.Stage == entry.OwnConsumer {
-			continue
-		}
-		p, known := before[q.Incarnation]
-		same := known && maps.Equal(p.attributes, q.Attributes) && p.expiredBefore.Equal(q.ExpiredBefore)
-		if !same || p.stage != d.Stage {
-			e := &fanout.Entry{ID: q.Incarnation, Held: d.Stage != entry.Cursor, Blocks: d.Blocks, Start: startOf(d)}
-			if known {
-				e.Subscription = p.Subscription
-				e.Settings = p.Settings
-			}
-			p = parsedEntry{e, d.Stage, q.Attributes, q.ExpiredBefore}
-		}
-		if !same {
-			changed = append(changed, q)
-		}
-		o.parsed[p.ID] = p
-		list = append(list, p.Entry)
-	}
-	for i := range changed {
-		e := o.parsed[changed[i].Incarnation]
-		e.Settings = o.s.settingsOf(&changed[i])
-		if e.Subscription == nil {
-			e.Subscription = o.s.newSubscription(&changed[i])
-		}
-	}
+// Changes implements fanout.Source.
+func (o *source) Changes() map[uint64]*fanout.Entry {
+	topic, _ := NameOf(o.topic.Name)
+	stored := o.s.entries.SubscriptionChanges(entry.SubscriptionsOf(topic), o.revision, maps.Keys(o.parsed))
+	o.revision = stored.Revision
+
 	// Check the topic last. If it was recreated meanwhile, the subscriptions just read may belong to the new
 	// topic.
 	if now, _, _ := o.s.entries.Cached(o.topic.Name); now.Incarnation != o.topic.Incarnation {
-		return nil
+		o.revision = 0
+		stored.Present = nil
+		stored.Absent = slices.Collect(maps.Keys(o.parsed))
 	}
-	return list
+
+	changes := make(map[uint64]*fanout.Entry)
+	remove := func(name string) {
+		if before, known := o.parsed[name]; known {
+			changes[before.ID] = nil
+			delete(o.parsed, name)
+		}
+	}
+	for _, name := range stored.Absent {
+		remove(name)
+	}
+	for i := range stored.Present {
+		sub := &stored.Present[i]
+		before := o.parsed[sub.Name]
+		remove(sub.Name)
+		if sub.Delivery.Stage != entry.OwnConsumer {
+			now := o.parse(sub, before)
+			o.parsed[sub.Name] = now
+			changes[now.ID] = now.Entry
+		}
+	}
+	return changes
+}
+
+// parse returns the entry of a subscription. It reuses what is unchanged in before, which is the last entry of that name,
+// or the zero value.
+func (o *source) parse(sub *catalog.Subscription, before parsedEntry) parsedEntry {
+	d := sub.Delivery
+	e := &fanout.Entry{ID: sub.Incarnation, Held: d.Stage != entry.Cursor, Blocks: d.Blocks, Start: startOf(d)}
+
+	known := before.Entry != nil && before.ID == e.ID
+	if known {
+		e.Subscription = before.Subscription
+	} else {
+		e.Subscription = o.s.newSubscription(&sub.Queue)
+	}
+	if known && maps.Equal(before.attributes, sub.Attributes) && before.expiredBefore.Equal(sub.ExpiredBefore) {
+		e.Settings = before.Settings
+	} else {
+		e.Settings = o.s.settingsOf(&sub.Queue)
+	}
+	return parsedEntry{Entry: e, attributes: sub.Attributes, expiredBefore: sub.ExpiredBefore}
 }
 
 // startOf returns a function that gives a subscription's first offset in each partition.

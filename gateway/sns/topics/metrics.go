@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/sns/fanout"
 	"sqsgate/internal/sns/entry"
 )
 
@@ -73,7 +74,7 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	topics.SetLimit(countsAtOnce)
 	for topic, subs := range byTopic {
 		topics.Go(func() error {
-			report := func() (*Report, error) { return m.s.Report(ctx, entry.Topic(topic), 0, nil), nil }
+			report := func() (*Report, error) { return m.s.Report(ctx, entry.Topic(topic), fanout.AllSubscriptions), nil }
 			for _, status := range m.s.statuses(ctx, subs, report) {
 				m.collect(out, topic, &status)
 			}

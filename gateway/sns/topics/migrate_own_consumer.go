@@ -12,19 +12,9 @@ import (
 	"sqsgate/internal/sns/entry"
 )
 
-// ownConsumers returns the subscriptions whose names have the prefix and that still have a dedicated YDB consumer.
-func (s *Service) ownConsumers(prefix string) (list []catalog.Queue) {
-	for q, d := range s.entries.Subscriptions(prefix) {
-		if d.Stage != entry.Cursor {
-			list = append(list, q)
-		}
-	}
-	return list
-}
-
 // configureOwnConsumers applies the settings of a topic to the dedicated consumers of its subscriptions.
 func (s *Service) configureOwnConsumers(topic string) {
-	for _, sub := range s.ownConsumers(entry.SubscriptionsOf(topic)) {
+	for _, sub := range s.index.withOwnConsumer(entry.SubscriptionsOf(topic)) {
 		s.opts.Consumer.Configure(s.subscriptionSpec(&sub))
 	}
 }
@@ -32,7 +22,7 @@ func (s *Service) configureOwnConsumers(topic string) {
 // reviewOwnConsumers starts and configures the dedicated YDB consumers of this gateway's legacy subscriptions.
 // Package consumer stops those that move to another gateway.
 func (s *Service) reviewOwnConsumers() {
-	all := s.ownConsumers(entry.Subscriptions)
+	all := s.index.withOwnConsumer(entry.Subscriptions)
 	before := s.routers()
 	open := make(map[uint64]*router)
 	gatesBefore := s.converter.open()

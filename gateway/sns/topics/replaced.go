@@ -206,7 +206,7 @@ func (s *Service) makeRoom(ctx context.Context, q *catalog.Queue, h history) (hi
 		if round > 0 && !backoff.Wait(ctx, round-1) {
 			return nil, errHistoryFull
 		}
-		if progress := s.opts.Progress(ctx, topic); progress != nil {
+		if progress := s.opts.Progress(ctx, topic, q.Incarnation); progress != nil {
 			h = h.from(func(partition int64) int64 { return progress.Next[q.Incarnation][partition] })
 		}
 	}

@@ -21,22 +21,28 @@ type Report struct {
 	Progress *Progress `json:"progress,omitempty"`
 }
 
-// Report reports on a topic that this gateway owns. If subscription is 0, it returns the status of all
-// subscriptions. Otherwise it waits until that subscription has processed the SNS messages up
-// to the given offsets, by partition, or until ctx ends.
-func (s *Service) Report(ctx context.Context, name string, subscription uint64, published map[int64]int64) *Report {
+// Await waits until a subscription has processed the SNS messages up to the given offsets, by partition, or until ctx
+// ends. This gateway must own the topic, which is given by its name in the catalog.
+func (s *Service) Await(ctx context.Context, name string, subscription uint64, published map[int64]int64) *Report {
 	q, _, ok := s.entries.Cached(name)
 	if !ok {
 		return new(Report)
 	}
-	if subscription != 0 {
-		wrote, owed := s.fanOut(&q).Await(ctx, subscription, published)
-		if owed > 0 && s.lastingFailure(&q) != nil {
-			owed = 0
-		}
-		return &Report{Wrote: wrote, Owed: owed}
+	wrote, owed := s.fanOut(&q).Await(ctx, subscription, published)
+	if owed > 0 && s.lastingFailure(&q) != nil {
+		owed = 0
 	}
-	statuses, err := s.fanOut(&q).Statuses(ctx)
+	return &Report{Wrote: wrote, Owed: owed}
+}
+
+// Report returns the status of the subscription with an incarnation, or of fanout.AllSubscriptions. This gateway must own
+// the topic, which is given by its name in the catalog.
+func (s *Service) Report(ctx context.Context, name string, subscription uint64) *Report {
+	q, _, ok := s.entries.Cached(name)
+	if !ok {
+		return new(Report)
+	}
+	statuses, err := s.fanOut(&q).Statuses(ctx, subscription)
 	if err != nil {
 		return &Report{Statuses: statuses, LagError: err.Error()}
 	}

@@ -133,7 +133,7 @@ func (s *Service) reviewChanged(names []string) {
 		if exists && s.reviewTopic(&q) {
 			lost = append(lost, q.Name)
 		}
-		hasOwnConsumers = hasOwnConsumers || len(s.ownConsumers(entry.SubscriptionsOf(name))) > 0
+		hasOwnConsumers = hasOwnConsumers || len(s.index.withOwnConsumer(entry.SubscriptionsOf(name))) > 0
 	}
 
 	s.checkLost(lost)

@@ -24,7 +24,7 @@ const (
 	// reviewInterval is how often the running deliveries are reconciled with the catalog. This restarts a consumer that has
 	// stopped because its YDB topic or consumer was missing.
 	reviewInterval = 30 * time.Second
-	// reviewPause debounces the reconciliation of deliveries with the catalog, whose cost grows with the number of subscriptions.
+	// reviewPause debounces the reconciliation of deliveries with the catalog.
 	reviewPause = 20 * time.Millisecond
 	// lookupTimeout bounds a catalog lookup that has to call the server.
 	lookupTimeout = 10 * time.Second
@@ -49,8 +49,9 @@ type Options struct {
 
 	// Report fetches the statuses of a topic's subscriptions from the gateway that owns the topic.
 	Report func(ctx context.Context, topic string) (*Report, error)
-	// Progress fetches the progress of a topic's subscriptions from that gateway. It returns nil after an error.
-	Progress func(ctx context.Context, topic string) *Progress
+	// Progress fetches the progress of a subscription, given by its incarnation, from that gateway. It returns nil after an
+	// error.
+	Progress func(ctx context.Context, topic string, subscription uint64) *Progress
 	// DeliveryBytes bounds the memory of all deliveries; 0 = fanout.DefaultBytes.
 	DeliveryBytes int64
 	// Access decides whether a queue's access policy lets an SNS topic deliver to it.
@@ -68,6 +69,7 @@ type Options struct {
 type Service struct {
 	opts    Options
 	entries catalog.SNS
+	index   *index
 
 	lifetime context.Context // ends when the catalog stops
 	task     *ondemand.Task
@@ -90,6 +92,7 @@ type Service struct {
 // Catalog.Run, and the deliveries end when the Consumer is closed.
 func New(o Options) *Service {
 	s := &Service{opts: o, entries: o.Catalog.SNS(), changes: make(chan struct{}, 1), targets: semaphore.NewWeighted(1)}
+	s.index = newIndex(s.entries, s.deadLetterQueue)
 	s.policies = newPolicyChanges()
 	s.budget = fanout.NewBudget(cmp.Or(o.DeliveryBytes, fanout.DefaultBytes))
 	hasQueue := func(name string) bool { return s.opts.Catalog.SNS().HasQueue(name) }

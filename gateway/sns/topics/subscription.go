@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
@@ -90,12 +91,12 @@ func (s *Service) KnownSubscription(topic, id string) (_ Subscription, known boo
 }
 
 func (s *Service) knownEntry(topic, id string) (_ catalog.Queue, known bool) {
-	for q := range s.entries.Subscriptions(entry.SubscriptionsOf(topic)) {
-		if entry.ID(q.Consumer) == id {
-			return q, true
-		}
+	name := s.index.nameOf(id)
+	q, _, exists := s.entries.Delivery(name)
+	if !exists || entry.ID(q.Consumer) != id || !strings.HasPrefix(name, entry.SubscriptionsOf(topic)) {
+		return catalog.Queue{}, false
 	}
-	return catalog.Queue{}, false
+	return q, true
 }
 
 // Subscriptions returns one page of a topic's subscriptions, starting after the given pagination key
@@ -117,13 +118,14 @@ func (s *Service) Subscriptions(ctx context.Context, topic, after string, limit 
 	return list, nil
 }
 
+// SubscriptionsOfQueue returns the names that a queue's subscriptions have in the catalog. It reads only memory.
+func (s *Service) SubscriptionsOfQueue(queue string) []string { return s.index.ofQueue(queue) }
+
 // SubscribedBy returns the sorted names of the topics that a queue is subscribed to. It reads only memory.
 func (s *Service) SubscribedBy(queue string) (topics []string) {
-	for q := range s.entries.Subscriptions(entry.Subscriptions) {
-		topic, target := entry.Split(q.Name)
-		if s.entries.SameQueue(target, queue) { // SameQueue takes no lock.
-			topics = append(topics, topic)
-		}
+	for _, name := range s.SubscriptionsOfQueue(queue) {
+		topic, _ := entry.Split(name)
+		topics = append(topics, topic)
 	}
 
 	slices.Sort(topics)

@@ -173,21 +173,13 @@ func (s *Service) DeadLetterSources() map[string][]string {
 // the catalog entries in memory.
 func (s *Service) checkSharedTopics(topic, queue string, attributes map[string]string) error {
 	own := []string{queue, s.deadLetterQueue(attributes)}
-	all := slices.Clone(own)
-	for q := range s.entries.Subscriptions(entry.SubscriptionsOf(topic)) {
-		_, other := entry.Split(q.Name)
-		for _, name := range []string{other, s.deadLetterQueue(q.Attributes)} {
-			if other == queue || name == "" {
-				continue
-			}
-			if path := pathOf(name); path == pathOf(own[0]) || path == pathOf(own[1]) {
-				all = append(all, name)
-			}
-		}
-	}
 	for _, name := range own {
-		for _, other := range all {
-			if name != "" && pathOf(name) == pathOf(other) && !s.entries.SameQueue(name, other) {
+		if name == "" {
+			continue
+		}
+		others := s.index.targetsOn(route{topic: topic, path: pathOf(name)}, entry.Subscription(topic, queue))
+		for _, other := range slices.Concat(own, others) {
+			if pathOf(name) == pathOf(other) && !s.entries.SameQueue(name, other) {
 				return fmt.Errorf("%w: the queues %s and %s share a YDB topic, so each would also receive the deliveries of the other", catalog.ErrRejected, name, other)
 			}
 		}

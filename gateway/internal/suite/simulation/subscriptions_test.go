@@ -313,7 +313,7 @@ func (w *simulation) counted(t topics.Topic, s *audited, outcome string) (n int6
 	cancel() // the lag is not needed
 	id, _ := w.All[0].SNS().CursorOf(t.Name, s.queue)
 	for _, m := range slices.Concat(w.All, w.lost) {
-		if status := m.SNS().Report(ctx, t.Entry.Name, 0, nil).Statuses[id]; status != nil {
+		if status := m.SNS().Report(ctx, t.Entry.Name, id).Statuses[id]; status != nil {
 			n += status.Outcomes[outcome]
 		}
 	}

@@ -1,0 +1,120 @@
+package topics_test
+
+import (
+	"fmt"
+	"math"
+	"runtime"
+	"syscall"
+	"testing"
+	"time"
+
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
+)
+
+// publishEvery is the number of calls on subscriptions from one Publish to the next. Each message passes through every
+// filter, so that part of the work does grow with the subscriptions.
+const publishEvery = 10
+
+func createNumberedQueues(s *teststack.Stack, count int) {
+	for i := range count {
+		s.CreateQueue(fmt.Sprint("q", i), nil)
+	}
+}
+
+// costOfCalls makes each call on subscriptions once for each of count queues, beside publishes that no body filter
+// accepts. It returns by how much each kind of call has raised a meter. after runs after each call.
+func costOfCalls(s *teststack.Stack, count int, meter func() float64, after func()) map[string]float64 {
+	topic := s.CallSNS("CreateTopic", "Name", "t").Text("TopicArn")
+	arns := make([]string, count)
+	costs := make(map[string]float64)
+	measure := func(name string, call func(i int)) {
+		before := meter()
+		for i := range count {
+			if i%publishEvery == 0 {
+				s.CallSNS("Publish", "TopicArn", topic, "Message", `{"tenant":"none"}`)
+			}
+			call(i)
+			after()
+		}
+		costs[name] = meter() - before
+	}
+	set := func(name, format string) {
+		measure("Set"+name, func(i int) {
+			s.CallSNS("SetSubscriptionAttributes", "SubscriptionArn", arns[i], "AttributeName", name, "AttributeValue", fmt.Sprintf(format, i))
+		})
+	}
+
+	measure("Subscribe", func(i int) {
+		policy := fmt.Sprintf(`{"tenant":["a%d"]}`, i)
+		params := teststack.SubscribeParams("t", fmt.Sprint("q", i), "FilterPolicyScope", "MessageBody", "FilterPolicy", policy)
+		arns[i] = s.CallSNS("Subscribe", params...).Text("SubscriptionArn")
+	})
+	measure("Get", func(i int) { s.CallSNS("GetSubscriptionAttributes", "SubscriptionArn", arns[i]) })
+	set("FilterPolicy", `{"tenant":["b%d"]}`)
+	set("RedrivePolicy", `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead%d"}`)
+	measure("SetRetention", func(i int) {
+		s.CallSNS("SetSubscriptionAttributes", "SubscriptionArn", arns[i], "AttributeName", "MessageRetentionPeriod", "AttributeValue", "86400")
+	})
+	measure("Unsubscribe", func(i int) { s.CallSNS("Unsubscribe", "SubscriptionArn", arns[i]) })
+	s.CallSNS("DeleteTopic", "TopicArn", topic)
+	return costs
+}
+
+// The test counts the allocations of the whole process, so it is not parallel.
+func TestCallOnASubscriptionDoesNotAllocateForTheOthers(t *testing.T) {
+	allocated := func() float64 {
+		var stats runtime.MemStats
+		runtime.ReadMemStats(&stats)
+		return float64(stats.TotalAlloc)
+	}
+	withoutUpkeep := func(o *catalog.Options) { // Its whole cost would count toward the call that it happens to meet.
+		o.SnapshotAfter = math.MaxInt
+		o.RefreshInterval = time.Hour
+	}
+	const few, many = 30, 300
+	costs := make(map[int]map[string]float64)
+	for _, count := range []int{few, many} {
+		teststack.Run(t, teststack.Options{Catalog: withoutUpkeep}, func(_ *testing.T, s *teststack.Stack) {
+			createNumberedQueues(s, count)
+			// After this pause, the deliveries have been adjusted to the call.
+			costs[count] = costOfCalls(s, count, allocated, func() { testcheck.Elapse(25 * time.Millisecond) })
+		})
+	}
+
+	for name, bytes := range costs[many] {
+		if ratio := bytes / costs[few][name]; ratio > 12 {
+			t.Errorf("%s: %d subscriptions allocate %.1f times as much as %d", name, many, ratio, few)
+		}
+	}
+}
+
+// BenchmarkSubscriptionCalls reports, for each kind of call, the CPU time of making it on each of 1,000 subscriptions of a
+// topic, divided by that for 100. A ratio of 10 is linear.
+func BenchmarkSubscriptionCalls(b *testing.B) {
+	const few, many = 100, 1000
+	cpu := func() float64 {
+		var used syscall.Rusage
+		testcheck.Must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &used))
+		return float64(used.Utime.Nano() + used.Stime.Nano())
+	}
+	s := teststack.New(b, teststack.Options{Log: new(testcheck.Log)})
+	createNumberedQueues(s, many)
+
+	totals := map[int]map[string]float64{few: {}, many: {}}
+	for b.Loop() {
+		for count, total := range totals {
+			for range many / count {
+				for name, cost := range costOfCalls(s, count, cpu, func() {}) {
+					total[name] += cost * float64(count) / many
+				}
+			}
+		}
+	}
+
+	b.ReportMetric(0, "ns/op")
+	for name, cost := range totals[many] {
+		b.ReportMetric(cost/totals[few][name], name+"-ratio")
+	}
+}
