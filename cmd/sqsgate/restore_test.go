@@ -83,7 +83,7 @@ func (g *embeddedGateway) wantServices() {
 func TestSlowRestoreIsReadyOnlyWhenItIsComplete(t *testing.T) {
 	file := savedDefinitions(t, "")
 	synctest.Test(t, func(t *testing.T) {
-		server := testserver.Start(t, topicd.Options{Latency: 200 * time.Millisecond})
+		server := testserver.Start(t, topicd.Options{Latency: 300 * time.Millisecond})
 		g, log := startLogged(t, server, "--definitions", file)
 		if failed := g.failedChecks(); failed != "declarations" {
 			t.Errorf("during the restore, the failed checks are %q", failed)

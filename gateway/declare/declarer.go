@@ -3,6 +3,7 @@ package declare
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"sqsgate/gateway/auth"
@@ -45,6 +46,8 @@ type Declarer struct {
 	// guarded holds the queues from Options.Queues that can affect an SNS delivery's access, by name. The map is immutable.
 	guarded map[string]*Queue
 	denials periodDenials
+	// overQuota means that the database has a quota of schema operations, and the declarations have once spent it.
+	overQuota atomic.Bool
 }
 
 // New returns a Declarer. It applies nothing yet.

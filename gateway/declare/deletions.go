@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"sqsgate/gateway/catalog"
@@ -20,7 +21,7 @@ import (
 func (s *Declarer) declareDespiteDeletions(ctx context.Context, queues []Queue, topics []declared.Topic) error {
 	deletedBefore := map[string]bool{}
 	for {
-		r := &attempt{Declarer: s, reported: time.Now()}
+		r := &attempt{Declarer: s, atOnce: s.concurrency(queues, topics), progress: progress{reported: time.Now()}}
 		err := r.declareAll(ctx, queues, topics)
 		if err == nil || errors.Is(err, ErrPeriodDenied) { // Everything else has been applied.
 			return err
@@ -39,9 +40,16 @@ func (s *Declarer) declareDespiteDeletions(ctx context.Context, queues []Queue, 
 	}
 }
 
-// firstDeleted returns the name of the first queue or SNS topic that has left the catalog since the attempt reached it,
+func (r *attempt) noteReached(q catalog.Queue) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.reached = append(r.reached, q)
+}
+
+// firstDeleted returns the lowest name of a queue or SNS topic that has left the catalog since the attempt reached it,
 // even if a new one has that name.
 func (r *attempt) firstDeleted() (name string, found bool) {
+	slices.SortFunc(r.reached, func(a, b catalog.Queue) int { return strings.Compare(a.Name, b.Name) })
 	i := slices.IndexFunc(r.reached, func(q catalog.Queue) bool { return r.storedEntry(q.Name).Incarnation != q.Incarnation })
 	if i < 0 {
 		return "", false

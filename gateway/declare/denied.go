@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -154,6 +155,8 @@ func (r *attempt) applyDeclared(ctx context.Context, name string, step map[strin
 func (r *attempt) postponedError() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
+	slices.SortFunc(r.postponed, func(a, b error) int { return strings.Compare(a.Error(), b.Error()) })
 	return errors.Join(r.postponed...)
 }
 

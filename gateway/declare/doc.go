@@ -10,6 +10,8 @@
 // [Check], [CheckPolicies], [CheckChange], [Warnings] and [Review] change nothing and need no server, so
 // `sqsgate check` uses them too.
 //
-// The searches for a backlog run on goroutines of their own, and DeclareAll waits for them. No mutex is held during
-// I/O; a semaphore lets one request at a time set the MessageRetentionPeriod of a queue that was never loaded.
+// DeclareAll works in stages: access policies, queues, redrive policies, SNS topics with their subscriptions, and shorter
+// retention periods. The jobs of a stage run concurrently unless they share a YDB topic (jobs.go), and the next stage waits
+// for them. No mutex is held during I/O; a semaphore lets one request at a time set the MessageRetentionPeriod of a queue
+// that was never loaded.
 package declare

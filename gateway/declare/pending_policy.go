@@ -52,11 +52,12 @@ func (s *Declarer) changesPolicy(name string) bool {
 // replacePolicies sets the pending policies and tags of the existing queues, so that their deliveries do not wait for the
 // creation of other queues. It leaves each failure to declareQueue, which makes the same change and reports it.
 func (r *attempt) replacePolicies(ctx context.Context, all []Queue) {
-	for i := range all {
-		if err := r.replacePolicy(ctx, &all[i]); err != nil && apierr.IsTransient(err) {
-			return // The others would each wait for the same outage.
+	_ = r.eachQueue("access policies of the queues", all, func(d *Queue) error {
+		if err := r.replacePolicy(ctx, d); err != nil && apierr.IsTransient(err) {
+			return err // The others would each wait for the same outage.
 		}
-	}
+		return nil
+	})
 }
 
 func (r *attempt) replacePolicy(ctx context.Context, d *Queue) error {

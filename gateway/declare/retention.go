@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -44,21 +46,27 @@ func (r *attempt) needsGuard(step map[string]string, stored *catalog.Queue, only
 	return shortens && (!onlyFound || r.broker.IsTarget(stored.Name))
 }
 
+func (r *attempt) postponeShortening(s shortening) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.shortenings = append(r.shortenings, s)
+}
+
 // shortenRetentions applies the postponed reductions of MessageRetentionPeriod to the queues and
 // subscriptions that have no backlog.
 func (r *attempt) shortenRetentions(ctx context.Context) error {
-	var all errgroup.Group
-	all.SetLimit(shorteningsAtOnce)
+	slices.SortFunc(r.shortenings, func(a, b shortening) int { return strings.Compare(a.stored.Name, b.stored.Name) })
+
+	jobs := make([]job, len(r.shortenings))
 	for i, s := range r.shortenings {
-		r.noteProgress("shorter retention periods", max(0, i-shorteningsAtOnce), len(r.shortenings))
-		all.Go(func() error {
+		jobs[i] = job{s.stored.Name, func() error {
 			if err := r.shorten(ctx, &s); err != nil {
 				return fmt.Errorf("shortening the retention period of %s: %w", entry.Describe(s.stored.Name), err)
 			}
 			return nil
-		})
+		}}
 	}
-	return all.Wait()
+	return r.runStage("shorter retention periods", min(r.atOnce, shorteningsAtOnce), jobs)
 }
 
 func (r *attempt) shorten(ctx context.Context, s *shortening) error {

@@ -42,13 +42,12 @@ func declareAround(s *teststack.Stack, file teststack.Declarations, method, path
 	return <-result
 }
 
-// longShopFile adds entries to shopFile whose creation a test can delay: the queue "last" after the other queues, the SNS
-// topic "first" before the other topic, and a subscription before the other one.
+// longShopFile adds entries to shopFile whose creation a test can delay: the queue "last", which holds up the
+// redrive policies, and its subscription.
 func longShopFile() teststack.Declarations {
 	file := shopFile()
 	file.Queues = append(file.Queues, queuesFile("last").Queues...)
 	file.Topics[0].Subscriptions = append([]declared.Subscription{{Queue: "last"}}, file.Topics[0].Subscriptions...)
-	file.Topics = append([]declared.Topic{{Name: "first"}}, file.Topics...)
 	return file
 }
 
@@ -67,7 +66,7 @@ func TestDeclarationsStartAgainAfterADeletion(t *testing.T) {
 		"new dead-letter queue":      {"other", "CreateTopic", "last", deleteQueue("shop-dead")},
 		"existing dead-letter queue": {"shop-dead", "CreateTopic", "last", deleteQueue("shop-dead")},
 		"source queue":               {"other", "CreateTopic", "last", deleteQueue("shop-jobs")},
-		"subscribed queue":           {"other", "CreateTopic", "first", deleteQueue("shop-jobs")},
+		"subscribed queue":           {"other", "CreateTopic", "shop-events", deleteQueue("shop-jobs")},
 		"new SNS topic":              {"other", "AlterTopic", "shop-events", deleteTopic},
 		"existing SNS topic":         {"shop-events", "AlterTopic", "shop-events", deleteTopic},
 	} {

@@ -14,6 +14,9 @@ import (
 // stuckLimit is how long declarations may fail without progress before their entries are reported as missing.
 const stuckLimit = 2 * time.Minute
 
+// behindRefused is a queue on the YDB topic of the queue "refused", so its declaration waits for that queue's.
+const behindRefused = "refused@last"
+
 func queuesFile(names ...string) (file teststack.Declarations) {
 	for _, name := range names {
 		file.Queues = append(file.Queues, declare.Queue{Name: name})
@@ -35,23 +38,24 @@ func failToDeclare(s *teststack.Stack, file teststack.Declarations) {
 
 func TestStuckDeclarationsReportMissingEntriesAfterTwoMinutes(t *testing.T) {
 	t.Parallel()
-	file := queuesFile("first", "refused", "last")
+	file := queuesFile("first", "refused", behindRefused)
 	file.Topics = shopFile().Topics
 	teststack.Run(t, awaiting(file), func(_ *testing.T, s *teststack.Stack) {
-		refuseQueue(s, "refused")
+		allow := refuseQueue(s, "refused")
 		failToDeclare(s, file)
 		end := time.Now().Add(stuckLimit)
-		getURL(s, "last").want(503, notApplied).after(0)
+		getURL(s, behindRefused).want(503, notApplied).after(0)
 
 		failToDeclare(s, file) // It finds the first queue again, which is no progress.
 		testcheck.Elapse(time.Until(end) - time.Second)
-		getURL(s, "last").want(503, notApplied).after(0)
+		getURL(s, behindRefused).want(503, notApplied).after(0)
 		s.WantSNS(publishEvent(s), "503")
 
 		testcheck.Elapse(time.Second)
-		getURL(s, "last").want(400, missing)
+		getURL(s, behindRefused).want(400, missing)
 		s.WantSNS(publishEvent(s), "404")
-		s.CreateQueue("last", nil)
+		allow()
+		s.CreateQueue(behindRefused, nil)
 	})
 }
 
@@ -114,7 +118,7 @@ func TestProgressKeepsEntriesPending(t *testing.T) {
 
 func TestSlowAttemptKeepsEntriesPending(t *testing.T) {
 	t.Parallel()
-	file := queuesFile("refused", "last")
+	file := queuesFile("refused", behindRefused)
 	teststack.Run(t, awaiting(file), func(_ *testing.T, s *teststack.Stack) {
 		allow := refuseQueue(s, "refused")
 		failToDeclare(s, file)
@@ -123,7 +127,7 @@ func TestSlowAttemptKeepsEntriesPending(t *testing.T) {
 		declared := make(chan error)
 		go func() { declared <- s.TryDeclare(file) }()
 		testcheck.Elapse(2 * time.Second)
-		getURL(s, "last").want(503, notApplied)
+		getURL(s, behindRefused).want(503, notApplied)
 
 		allow()
 		testcheck.Must(s.T, <-declared)
@@ -137,7 +141,7 @@ func TestOutageDoesNotCountAsStuck(t *testing.T) {
 		"of writes": teststack.FailCalls("StreamWrite", ""),
 	} {
 		t.Run(name, func(t *testing.T) {
-			file := queuesFile("first", "last")
+			file := queuesFile("first", "first@last")
 			teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
 				s.CreateQueue("other", nil)
 				mend := s.Control.Intercept(fault)
@@ -148,7 +152,7 @@ func TestOutageDoesNotCountAsStuck(t *testing.T) {
 
 				mend()
 				testcheck.Eventually(t, time.Minute, "the catalog is ready", func() bool { return s.Catalog.Ready() == nil })
-				getURL(s, "last").want(503, notApplied)
+				getURL(s, "first@last").want(503, notApplied)
 			})
 		})
 	}
@@ -157,7 +161,7 @@ func TestOutageDoesNotCountAsStuck(t *testing.T) {
 // A queue needs several schema operations, so a spent quota can allow no creation for much longer than the limit.
 func TestSpentSchemaQuotaDoesNotCountAsStuck(t *testing.T) {
 	t.Parallel()
-	file := queuesFile("first", "last")
+	file := queuesFile("first", "first@last")
 	teststack.Run(t, awaiting(file), func(_ *testing.T, s *teststack.Stack) {
 		s.CreateQueue("other", nil)
 		s.Control.SetQuotas(topicd.Quotas{SchemaOperations: []topicd.RateLimit{{Count: 1, Per: 24 * time.Hour}}})
@@ -165,7 +169,7 @@ func TestSpentSchemaQuotaDoesNotCountAsStuck(t *testing.T) {
 		for end := time.Now().Add(2 * stuckLimit); time.Now().Before(end); {
 			failToDeclare(s, file)
 			testcheck.Elapse(30 * time.Second)
-			getURL(s, "last").want(503, notApplied)
+			getURL(s, "first@last").want(503, notApplied)
 		}
 	})
 }

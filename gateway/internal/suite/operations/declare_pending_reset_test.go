@@ -144,17 +144,17 @@ func TestDroppedTopicOfAnAppliedQueueIsMissing(t *testing.T) {
 
 func TestDeclarationsCanGetStuckAfterAReset(t *testing.T) {
 	t.Parallel()
-	file := queuesFile("first", "refused", "last")
+	file := queuesFile("first", "refused", behindRefused)
 	teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
 		s.Declare(file)
 		testcheck.Must(t, s.Server.Clear(t.Context()))
 
 		refuseQueue(s, "refused")
 		failToDeclare(s, file)
-		getURL(s, "last").want(503, notApplied)
+		getURL(s, behindRefused).want(503, notApplied)
 
 		testcheck.Elapse(stuckLimit)
 		failToDeclare(s, file)
-		getURL(s, "last").want(400, missing)
+		getURL(s, behindRefused).want(400, missing)
 	})
 }

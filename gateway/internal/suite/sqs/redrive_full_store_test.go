@@ -1,6 +1,7 @@
 package sqs_test
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -8,8 +9,10 @@ import (
 	"time"
 
 	"sqsgate/config"
+	"sqsgate/gateway/declare"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
+	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
 
@@ -166,5 +169,27 @@ func TestMoveTaskLeavesTheReserveAlone(t *testing.T) {
 
 		s.Call("PurgeQueue", object{"QueueUrl": "bulk"})
 		s.WantMove(dead, "COMPLETED 1/1", teststack.SleepSecond)
+	})
+}
+
+func TestDeclarationsOnAFullStoreLeaveNoQueueBehind(t *testing.T) {
+	t.Parallel()
+	var file teststack.Declarations
+	for i := range 20 {
+		file.Queues = append(file.Queues, declare.Queue{Name: fmt.Sprint("q", i)})
+	}
+
+	teststack.Run(t, smallStore(), func(t *testing.T, s *teststack.Stack) {
+		fillStore(s, s.CreateQueue("full", nil))
+		err := s.TryDeclare(file)
+		if !ydb.DiskFull(err) || !strings.HasPrefix(err.Error(), "declaring queue q0:") || len(s.QueueNames()) != 1 {
+			t.Errorf("got %v and the queues %q, want a temporary error of the first queue, and no new queue", err, s.QueueNames())
+		}
+
+		s.Call("DeleteQueue", object{"QueueUrl": "full"})
+		testcheck.Eventually(t, time.Minute, "the declarations are applied", func() bool { return s.TryDeclare(file) == nil })
+		if got := s.QueueNames(); len(got) != len(file.Queues) {
+			t.Errorf("the queues are %q", got)
+		}
 	})
 }
