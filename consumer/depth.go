@@ -1,8 +1,11 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"time"
+
+	"sqsgate/internal/ydb"
 )
 
 // Depth is the message counts of a queue and the send time of its oldest message.
@@ -74,6 +77,27 @@ func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
 	}
 	d, _ := s.depth() // The age is unknown only if the topic lost the messages meanwhile.
 	return d, nil
+}
+
+// assumedMessageBytes is the size of a message in HasBacklog if the server reports none, as a cluster does for a small
+// partition.
+const assumedMessageBytes = 16 << 10
+
+// HasBacklog estimates from the topic's offsets whether Depth may need a large read. It reads no messages, and returns true
+// if the topic cannot be described.
+func (c *Consumer) HasBacklog(ctx context.Context, spec Spec) bool {
+	client := c.newTopicClient(&spec)
+	partitions, err := client.offsets(ctx)
+	if err != nil {
+		return true
+	}
+
+	for id, p := range partitions {
+		if p.uncommitted()*cmp.Or(client.boundOf(id).MessageBytes, assumedMessageBytes) >= ydb.BacklogBytes {
+			return true
+		}
+	}
+	return false
 }
 
 // DepthIfOpen returns the depth of an open queue from memory and the topic's offsets. Unlike Depth, it reads no

@@ -41,6 +41,13 @@ func (b *Broker) DepthAndWrites(ctx context.Context, q *catalog.Queue) (consumer
 	return d, reports, nil
 }
 
+// MayReadBacklog reports whether Depth may need a large read. Unless the queue is loaded on this gateway, it takes one
+// round trip.
+func (b *Broker) MayReadBacklog(ctx context.Context, q *catalog.Queue) bool {
+	backlogs := eachShard(b.QueueOf(q), func(s *Queue) bool { return !b.Consumer.Open(s.spec) && b.Consumer.HasBacklog(ctx, s.spec) })
+	return slices.Contains(backlogs, true)
+}
+
 // OwnWrites returns this gateway's send statistics for the topic of a queue. It reads only memory.
 func (b *Broker) OwnWrites(q *catalog.Queue) writes.Report {
 	totals, layout := b.Pool.Writes(q.Topic)
