@@ -12,8 +12,11 @@ import (
 
 // A task fails once the destination's consecutive rejections exceed the task's message count by maxRejected. Rejected
 // messages become visible again after a while, so the task might otherwise never end. See mayRejectMore for the
-// exception.
-const maxRejected = 1000
+// exception. A batch with a rejection counts as full, so the margin is at least minRejectedBatches.
+const (
+	maxRejected        = 1000
+	minRejectedBatches = 10
+)
 
 // moveRounds implements Rounds for a move task. The source queue's journal records which messages have moved, so the
 // task's Cursor holds only the end offsets at which to stop.
@@ -44,7 +47,7 @@ func (m *moveRounds) Next(ctx context.Context, maxMessages int) (moved int, last
 		m.waits = 0
 	}
 	switch {
-	case m.concernsSomeMessages(err) && m.mayRejectMore(ctx):
+	case m.concernsSomeMessages(err) && m.mayRejectMore(ctx, maxMessages):
 		m.rejection = err
 		m.rejected += int64(maxMessages - moved)
 		return moved, false, nil
@@ -60,8 +63,8 @@ func (m *moveRounds) Next(ctx context.Context, maxMessages int) (moved int, last
 // mayRejectMore reports whether the task continues after a rejection. Retries in one partition can reach the
 // maxRejected limit before another partition has tried all its messages. The count therefore restarts as long as the
 // number of untried messages keeps falling.
-func (m *moveRounds) mayRejectMore(ctx context.Context) bool {
-	if m.rejected < m.task.ToMove+maxRejected {
+func (m *moveRounds) mayRejectMore(ctx context.Context, maxMessages int) bool {
+	if m.rejected < m.task.ToMove+max(maxRejected, minRejectedBatches*int64(maxMessages)) {
 		return true
 	}
 

@@ -78,14 +78,16 @@ func (*rejectedGroups) CountBelow(context.Context, string, string) (consumer.Cou
 func TestATaskTriesEveryGroupBeforeItFails(t *testing.T) {
 	// The second source returns its rejected messages again and again.
 	for groups, want := range map[int]bool{12: true, 1000: false} {
-		source := &rejectedGroups{groups: groups}
-		rounds := &moveRounds{mover: source}
-		var err error
-		for i := 0; i < 100 && err == nil; i++ {
-			_, _, err = rounds.Next(t.Context(), 100)
-		}
-		if source.moved != want || !errors.As(err, new(*consumer.UnmovableError)) {
-			t.Errorf("after %d rejected rounds, moved is %t and the error is %v", groups, source.moved, err)
+		for _, maxMessages := range []int{100, unlimited} {
+			source := &rejectedGroups{groups: groups}
+			rounds := &moveRounds{mover: source}
+			var err error
+			for i := 0; i < 100 && err == nil; i++ {
+				_, _, err = rounds.Next(t.Context(), maxMessages)
+			}
+			if source.moved != want || !errors.As(err, new(*consumer.UnmovableError)) {
+				t.Errorf("after %d rejected rounds of %d, moved is %t and the error is %v", groups, maxMessages, source.moved, err)
+			}
 		}
 	}
 }

@@ -46,7 +46,7 @@ func TestDecide(t *testing.T) {
 }
 
 func TestBatch(t *testing.T) {
-	for rate, want := range map[int]int{0: 100, 1: 1, 9: 1, 10: 1, 25: 2, 500: 50} {
+	for rate, want := range map[int]int{0: 1000, 1: 1, 9: 1, 10: 1, 25: 2, 500: 50} {
 		if got := batch(rate); got != want {
 			t.Errorf("batch(%d) = %d, want %d", rate, got, want)
 		}

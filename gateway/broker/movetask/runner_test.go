@@ -163,17 +163,31 @@ func TestRunnerCompletes(t *testing.T) {
 	t.Parallel()
 	inBubble(t, func(t *testing.T, pass func(time.Duration)) {
 		w := newWorld(t)
-		messages := &heap{left: 250}
+		messages := &heap{left: 2500}
 		r, _ := w.runner(messages)
 		if task := w.start(r, "t", 0); task.Status != catalog.TaskRunning || task.Started == 0 || task.ToMove != 7 {
 			t.Errorf("started %+v", task)
 		}
 		pass(time.Second)
-		if task := w.newest(); task.Status != catalog.TaskCompleted || task.Moved != 250 {
+		if task := w.newest(); task.Status != catalog.TaskCompleted || task.Moved != 2500 {
 			t.Errorf("ended %+v", task)
 		}
-		if first := messages.recorded()[0]; len(messages.recorded()) != 4 || first.moved != 100 || first.source != "dlq" || first.destination != "q" {
+		if first := messages.recorded()[0]; len(messages.recorded()) != 4 || first.moved != 1000 || first.source != "dlq" || first.destination != "q" {
 			t.Errorf("moved in %+v", messages.recorded())
+		}
+	})
+}
+
+func TestRunnerRetriesWithASmallBatch(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, pass func(time.Duration)) {
+		w := newWorld(t)
+		messages := &heap{left: 1100, failures: 1}
+		r, _ := w.runner(messages)
+		w.start(r, "t", 0)
+		pass(time.Second)
+		if calls := messages.recorded(); len(calls) < 2 || calls[0].moved != 100 || calls[1].moved != 1000 {
+			t.Errorf("moved in %+v, want 100 messages after the failure, and then 1000", calls)
 		}
 	})
 }

@@ -25,7 +25,6 @@ type worker struct {
 	task        catalog.Task
 	interrupt   <-chan struct{}
 	rounds      Rounds
-	maxMessages int // maximum messages in a batch
 
 	moved     movedCount
 	cursor    string // where a replay continues after the last batch
@@ -38,7 +37,7 @@ type worker struct {
 // work moves the messages of a task until the task finishes, ctx ends, or another gateway
 // takes the task over.
 func (r *Runner) work(ctx context.Context, mover Mover, task catalog.Task, interrupt <-chan struct{}) {
-	w := &worker{Runner: r, task: task, interrupt: interrupt, maxMessages: batch(task.Rate)}
+	w := &worker{Runner: r, task: task, interrupt: interrupt}
 	w.log = r.logger.With(slog.String("task", task.ID), slog.String("source", task.Source), slog.String("destination", task.Destination))
 	resumed := task.Owner != r.owner
 	if resumed && !w.takeOver(ctx) {
@@ -48,9 +47,6 @@ func (r *Runner) work(ctx context.Context, mover Mover, task catalog.Task, inter
 	w.rounds = &moveRounds{mover: mover, task: w.task}
 	if task.Replay != "" {
 		w.rounds = mover.OpenReplay(w.task, resumed)
-		if task.Rate == 0 {
-			w.maxMessages = unlimitedReplay
-		}
 	}
 	defer w.rounds.Close()
 	w.moved.confirmed = w.task.Moved
@@ -98,9 +94,10 @@ func (w *worker) run(ctx context.Context) (decision, bool) {
 		if !owned {
 			return decision{}, false
 		}
+		maxMessages := w.nextBatch()
 		did := round{cancelled: cancelled}
 		if !cancelled {
-			did, owned = w.supervise(ctx)
+			did, owned = w.supervise(ctx, maxMessages)
 		}
 		if !owned || ctx.Err() != nil {
 			return decision{}, false
@@ -111,7 +108,7 @@ func (w *worker) run(ctx context.Context) (decision, bool) {
 		// After a transient error or an interruption, more messages may have moved than were confirmed. An error that
 		// fails the task has an exact count.
 		if did.err != nil && next.status != catalog.TaskFailed {
-			w.moved.unconfirmed += int64(w.maxMessages - did.moved)
+			w.moved.unconfirmed += int64(maxMessages - did.moved)
 		}
 		if !next.status.Active() {
 			return next, true
@@ -129,16 +126,24 @@ func (w *worker) run(ctx context.Context) (decision, bool) {
 	}
 }
 
+// nextBatch returns the maximum number of messages in the next batch.
+func (w *worker) nextBatch() int {
+	if w.failures > 0 && w.task.Replay == "" {
+		return min(batch(w.task.Rate), retryBatch)
+	}
+	return batch(w.task.Rate)
+}
+
 // supervise runs one batch of moves. Meanwhile it keeps reporting progress, so that no other gateway takes the task
 // over. It interrupts the batch after a cancellation, or if the task is no longer this Runner's.
-func (w *worker) supervise(ctx context.Context) (did round, owned bool) {
+func (w *worker) supervise(ctx context.Context, maxMessages int) (did round, owned bool) {
 	roundCtx, stop := context.WithCancel(ctx)
 	defer stop()
 	done := make(chan round, 1)
 	go func() {
 		var r round
 		began := time.Now()
-		r.moved, r.last, r.err = w.rounds.Next(roundCtx, w.maxMessages)
+		r.moved, r.last, r.err = w.rounds.Next(roundCtx, maxMessages)
 		r.took = time.Since(began)
 		done <- r
 	}()
