@@ -116,17 +116,14 @@ func (w *Writer) logThrottling(ctx context.Context) {
 		return
 	}
 
-	var message string
+	attrs := []slog.Attr{slog.String("topic", w.topic), slog.Int("active_partitions", len(w.layout.Load().Active()))}
 	switch delayed, _ := w.pool.LastDelayed(w.topic); {
 	case now.Sub(delayed) <= throttleCheck:
-		message = "writes are throttled, because a partition is at its write speed"
+		w.log.LogAttrs(ctx, slog.LevelWarn, "writes are throttled, because a partition is at its write speed", attrs...)
 	case w.budget.Contended():
-		message = takingTurns
+		w.log.LogAttrs(ctx, slog.LevelWarn, takingTurns, attrs...)
 	default:
 		return
 	}
-
 	w.nextThrottleCheck.Store(clock.Steady(now.Add(throttleReminder)))
-	w.log.LogAttrs(ctx, slog.LevelWarn, message,
-		slog.String("topic", w.topic), slog.Int("active_partitions", len(w.layout.Load().Active())))
 }

@@ -12,9 +12,6 @@ import (
 // reported a full disk. Their queue can free no space until they are stored. YDB has no such header.
 const reserveHeader = "x-sqsgate-reserve"
 
-// loans maps the values of reserveHeader to their meaning.
-var loans = map[string]store.Loan{"shared": store.LoanShared, "urgent": store.LoanUrgent}
-
 // loanFor returns the part of the reserve that a write session may use. A server without Options.State keeps no reserve
 // for a gateway.
 func (s *Server) loanFor(ctx context.Context) store.Loan {
@@ -22,7 +19,14 @@ func (s *Server) loanFor(ctx context.Context) store.Loan {
 	if s.opts.State == "" || len(values) == 0 {
 		return store.LoanNone
 	}
-	return loans[values[0]]
+
+	switch values[0] {
+	case "shared":
+		return store.LoanShared
+	case "urgent":
+		return store.LoanUrgent
+	}
+	return store.LoanNone
 }
 
 // room returns the free disk space that the session and its writes need.
