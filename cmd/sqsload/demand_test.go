@@ -33,7 +33,7 @@ func TestSizingJudgesTheBusiestPartition(t *testing.T) {
 		"would split":        {skewed(0, 1024, 1000, 4, 8), "is 8.", ""},
 		"all would split":    {skewed(0, 1024, 1000, 4), "without a split. Try --partitions 5,", ""},
 		"uneven":             {skewed(1, 950, 1000, 4, 8), "is 8.", "Warning"},
-		"burst":              {skewed(0, 100, 2800, 1, 2), "is 2.", "107% of its message rate of about 2800 messages/s. Only the burst allowance"},
+		"burst":              {skewed(0, 100, 2800, 1, 2), "is 2.", "107% of its message rate of about 2800 messages/s. Only the burst allowance carried this short run."},
 		"no reserve":         {skewed(0, 50, 3050, 1, 2), "is 2.", "of 1 has almost no reserve"},
 		"no alternative":     {skewed(0, 50, 3050, 1), "is 1.", "of 1 has almost no reserve"},
 		"almost full":        {skewed(2, 100, 1880, 2), "more partitions hardly help: it needs 97%", "burst allowance"},

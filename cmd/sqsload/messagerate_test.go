@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -38,21 +39,42 @@ func serveLimited(conn net.Conn, limit *rate.Limiter, code string) {
 			}
 		}
 
-		response := fmt.Sprintf(`{"QueueUrl":"http://host/0/q","Successful":[%s],"Failed":[%s]}`, strings.Join(accepted, ","), strings.Join(rejected, ","))
+		response := fmt.Sprintf(`{"QueueUrl":"http://host/0/q","Attributes":{"YdbPartitionWriteSpeedBytes":"1048576"},"Successful":[%s],"Failed":[%s]}`,
+			strings.Join(accepted, ","), strings.Join(rejected, ","))
 		_, _ = fmt.Fprintf(conn, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(response), response) // The client may have gone.
 	}
+}
+
+// limitedEndpoint accepts 100 messages per second.
+func limitedEndpoint(code string) sqs.Endpoint {
+	limit := rate.NewLimiter(100, 100)
+	return sqs.Endpoint{}.Through(func(context.Context) (net.Conn, error) {
+		client, server := net.Pipe()
+		go serveLimited(server, limit, code)
+		return client, nil
+	})
+}
+
+func TestMessageRateAppliesToEveryCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &scaleCommand{Target: 120, P99: time.Second, Partitions: []int{1, 2, 4}}
+		c.Quiet = true
+		o := load.Options{Endpoint: limitedEndpoint("RequestThrottled"), Scenario: load.SendBatch, FIFO: true, BodyBytes: 200, Rate: 12, Duration: time.Second}
+
+		runs, err := c.measureCounts(t.Context(), &cli.Streams{Live: io.Discard}, o)
+		if err != nil || len(runs) != 2 {
+			t.Fatalf("%d runs, %v", len(runs), err)
+		}
+		if runs[0].MessageRate != 100 || runs[1].MessageRate != 100 || !slices.Equal(runs[0].Skipped, []int{1}) {
+			t.Errorf("the rates are %g and %g, and %v is skipped", runs[0].MessageRate, runs[1].MessageRate, runs[0].Skipped)
+		}
+	})
 }
 
 func TestProbeMeasuresTheMessageRate(t *testing.T) {
 	for code, want := range map[string]float64{"RequestThrottled": 100, "InternalFailure": 0} {
 		synctest.Test(t, func(t *testing.T) {
-			limit := rate.NewLimiter(100, 100)
-			endpoint := sqs.Endpoint{}.Through(func(context.Context) (net.Conn, error) {
-				client, server := net.Pipe()
-				go serveLimited(server, limit, code)
-				return client, nil
-			})
-
+			endpoint := limitedEndpoint(code)
 			runs := skewed(0, 200, 0, 1)
 			runs[0].Rate = 10.7
 			c := &scaleCommand{Target: 107, P99: time.Second}
