@@ -12,14 +12,14 @@ import (
 var history = regexp.MustCompile(`(?i)\bformat\s+levels?\b|\blevel\s+\d|\bv?0\.\d+\.\d+|` +
 	`\b(sqsgate|releases?|versions?|gateways?)\s+((of|before|from|since)\s+)?0\.\d`)
 
-// The manual describes the current product. Only the upgrade pages need its history.
+// The manual describes the current product. Only the page on upgrading needs its history.
 func TestOnlyUpgradingNamesReleases(t *testing.T) {
 	pages, err := filepath.Glob("*.md")
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("found %d pages: %v", len(pages), err)
 	}
-	for _, page := range append(pages, "../README.md") {
-		if page == "upgrading.md" || page == "upgrading-early-releases.md" {
+	for _, page := range append(pages, "../README.md", "../cmd/sqsload/README.md", "../cmd/sqsimport/README.md") {
+		if page == "upgrading.md" {
 			continue
 		}
 		for _, found := range namedHistory(read(t, page)) {

@@ -7,9 +7,9 @@ import (
 )
 
 // The Go code of the page is that of examples/shop, which an end-to-end test runs.
-func TestTopicAPISnippetsAreInTheExample(t *testing.T) {
-	example := strings.ReplaceAll(read(t, "../examples/shop/write.go")+read(t, "../examples/shop/read.go"), "\t", "")
-	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read(t, "topic-api.md"), -1)
+func TestPipelineSnippetsAreInTheExample(t *testing.T) {
+	example := strings.ReplaceAll(read(t, "../examples/shop/main.go")+read(t, "../examples/shop/write.go")+read(t, "../examples/shop/read.go"), "\t", "")
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read(t, "pipeline.md"), -1)
 	if len(blocks) == 0 {
 		t.Fatal("the page has no snippets")
 	}
@@ -17,7 +17,7 @@ func TestTopicAPISnippetsAreInTheExample(t *testing.T) {
 	for _, block := range blocks {
 		for part := range strings.SplitSeq(block[1], "// ...\n") {
 			if !strings.Contains(example, strings.ReplaceAll(part, "\t", "")) {
-				t.Errorf("topic-api.md shows code that the example lacks:\n%s", part)
+				t.Errorf("pipeline.md shows code that the example lacks:\n%s", part)
 			}
 		}
 	}

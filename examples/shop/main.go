@@ -1,7 +1,9 @@
-// Command shop is the Topic API side of the mixed pipeline in docs/topic-api.md.
+// Command shop is the Topic API side of the mixed pipeline in docs/pipeline.md.
 //
 //	shop write    writes three compressed events to the topic of the queue orders.fifo
 //	shop read     prints the topic's new events, with a consumer of its own
+//
+// It logs in with TOPIC_USER and TOPIC_PASSWORD, if those variables are set.
 package main
 
 import (
@@ -38,7 +40,11 @@ func run(database, command string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 
-	db, err := ydb.Open(ctx, database, topicclient.DriverOptions())
+	options := []ydb.Option{topicclient.DriverOptions()}
+	if user := os.Getenv("TOPIC_USER"); user != "" {
+		options = append(options, ydb.WithStaticCredentials(user, os.Getenv("TOPIC_PASSWORD")))
+	}
+	db, err := ydb.Open(ctx, database, options...)
 	if err != nil {
 		return fmt.Errorf("connecting to the Topic API: %w", err)
 	}

@@ -247,7 +247,8 @@ func (g *Gate) writeSettings(ctx context.Context, r replica.Record) error {
 // mismatch returns the error for recorded settings that differ from this gateway's.
 func (g *Gate) mismatch(recorded replica.Deployment) error {
 	return disagreement(g.names.Deployment(), recorded, fmt.Errorf(
-		"the state root %s belongs to a deployment with --queue-root %q and --consumer %q; use these values or another --state-root, or change them with --change-settings-from %s",
+		"the state root %s belongs to a deployment with --queue-root %q and --consumer %q; pass these values to serve its queues, or use another --state-root. "+
+			"To rename its queues instead, pass --change-settings-from %s",
 		g.names.State, recorded.QueueRoot, recorded.Consumer, recorded))
 }
 

@@ -13,7 +13,7 @@ import (
 	"sqsgate/internal/testing/testcheck"
 )
 
-// TestTopicAPIWalkThrough follows the first section of docs/topic-api.md. Only the addresses differ from the page.
+// TestTopicAPIWalkThrough follows docs/pipeline.md, up to the reader's own service. Only the addresses differ from the page.
 func TestTopicAPIWalkThrough(t *testing.T) {
 	t.Parallel()
 	boto3 := realClients[slices.IndexFunc(realClients, func(c realClient) bool { return c.name == "boto3" })]
@@ -30,10 +30,9 @@ func TestTopicAPIWalkThrough(t *testing.T) {
 	testcheck.Must(t, err)
 	testcheck.Must(t, os.Symlink(examples, filepath.Join(user.dir, "examples")))
 
-	page, err := os.ReadFile("../docs/topic-api.md")
+	page, err := os.ReadFile("../docs/pipeline.md")
 	testcheck.Must(t, err)
-	_, section, _ := strings.Cut(string(page), "\n## Run a mixed pipeline\n")
-	section, _, _ = strings.Cut(section, "\n## ")
+	section, _, _ := strings.Cut(string(page), "\n## Write your own service\n")
 
 	for _, match := range codeBlock.FindAllStringSubmatch(section, -1) {
 		block := pageBlock{language: match[1], text: match[2]}
@@ -41,11 +40,17 @@ func TestTopicAPIWalkThrough(t *testing.T) {
 			block.text = strings.ReplaceAll(block.text, "run ./shop", "run ./shop -ydb grpc://"+user.server.addr.Topic+"/local")
 		}
 
-		switch block.language {
-		case "go": // A test in package docs checks that the example has this code.
-		case "python":
+		switch {
+		case block.language == "go": // A test in package docs checks that the example has this code.
+		case block.language == "python":
 			worker := strings.ReplaceAll(block.text, manualAddress, user.server.addr.SQS)
 			testcheck.Must(t, os.WriteFile(filepath.Join(user.dir, "worker.py"), []byte(worker), 0o600))
+		case strings.Contains(block.text, "sqsgate serve"):
+			user.serve("env " + strings.TrimSpace(block.text))
+		case block.isSetup():
+			export, commands, _ := strings.Cut(block.text, "\n")
+			user.prelude += export + "\n"
+			user.run(commands)
 		default:
 			user.follow([]pageBlock{block})
 		}
