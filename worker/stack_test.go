@@ -20,6 +20,7 @@ import (
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testgateway"
 	"sqsgate/worker"
+	"sqsgate/worker/metrics"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -134,8 +135,8 @@ func (s *stack) run(o worker.Options) *running {
 	r := &running{t: s.t, result: make(chan error, 1), log: new(testcheck.Log)}
 	o.Logger = slog.New(slog.NewTextHandler(io.MultiWriter(r.log, s.t.Output()), nil))
 	r.registry = prometheus.NewRegistry()
-	if o.Registerer == nil {
-		o.Registerer = r.registry
+	if o.Metrics == nil {
+		o.Metrics = metrics.In(r.registry)
 	}
 
 	var err error

@@ -16,7 +16,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
-	"github.com/prometheus/client_golang/prometheus"
 )
 
 var _ SQS = (*sqs.Client)(nil)
@@ -209,40 +208,5 @@ func TestMessage(t *testing.T) {
 	m.decode = func(body, encoding string) ([]byte, error) { return []byte(encoding + body), nil }
 	if data, err := m.Decode(); err != nil || string(data) != "base64aGVsbG8=" {
 		t.Errorf("with a decoder of one's own %q, %v", data, err)
-	}
-}
-
-// Several Workers may share a registry, and each counts under its queue.
-func TestMetricsAreShared(t *testing.T) {
-	t.Parallel()
-	r := prometheus.NewRegistry()
-	for _, queue := range []string{"a", "b"} {
-		m, err := newMetrics(r, queue)
-		if err != nil {
-			t.Fatal(err)
-		}
-		m.settled(kindAck)
-		m.lost.Inc()
-	}
-	families, err := r.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
-	series := 0
-	for _, f := range families {
-		for _, m := range f.Metric {
-			series += int(m.GetCounter().GetValue())
-		}
-	}
-	if series != 4 {
-		t.Errorf("counted %d, want 4", series)
-	}
-
-	for _, name := range []string{"sqsgate_worker_handlers", "sqsgate_worker_panics_total"} {
-		bad := prometheus.NewRegistry()
-		bad.MustRegister(prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: "of somebody else"}))
-		if _, err := newMetrics(bad, "q"); err == nil {
-			t.Errorf("got no error, although another metric has the name %s", name)
-		}
 	}
 }

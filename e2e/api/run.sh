@@ -27,20 +27,21 @@ if [ "$(go list -C "$source" -m)" != "$module" ]; then
 	(cd "$source" && "$scratch/rename" "$module")
 fi
 
-# compare PACKAGE PATTERN prints the package's incompatible changes that match the pattern, and records the failure.
+# compare PACKAGE PATTERN [ACCEPTED] prints the package's incompatible changes that match only the first pattern, and
+# records the failure. An accepted change needs a step in docs/upgrading.md.
 status=0
 compare() {
 	[ -d "$source/$1" ] || return 0 # The package is newer than the release.
 	(cd "$source" && "$apidiff" -w "$scratch/api" "$module/$1")
 	"$apidiff" -incompatible "$scratch/api" "$module/$1" >"$scratch/changes"
-	if grep -E "$2" "$scratch/changes" >&2; then
+	if grep -E "$2" "$scratch/changes" | grep -vE "${3:-^$}" >&2; then
 		echo "these changes to package $1 break programs that were written for the release $release" >&2
 		status=1
 	fi
 }
 
 compare publisher '^- '
-compare worker '^- '
+compare worker '^- ' '^- Options\.Registerer: removed$'
 compare topicclient '^- '
 compare codec "^- [(*]*($shown)[).:]"
 exit $status

@@ -14,7 +14,7 @@ func TestClientLibrariesLinkOnlyWhatTheyNeed(t *testing.T) {
 
 	// Importing expvar or net/http/pprof registers handlers on http.DefaultServeMux.
 	for library, forbidden := range map[string][]string{
-		"worker":      withoutYDB,
+		"worker":      append([]string{"expvar", "net/http/pprof"}, withoutYDB...),
 		"codec":       append([]string{"expvar", "net/http/pprof"}, withoutYDB...),
 		"publisher":   {"expvar", "net/http/pprof"},
 		"topicclient": append([]string{"github.com/aws", "expvar", "net/http/pprof"}, server...),
