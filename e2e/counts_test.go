@@ -44,6 +44,7 @@ func countChecks() []countCheck {
 		{row: "New producer IDs:", subtest: "new_producer_ids", run: countNewProducerIDs},
 		{row: "limits.delivery_bytes:", reason: budget + "TestStalledQueuesStayWithinTheDeliveryBudget"},
 		{row: "Filter policy:", subtest: "filter_policy", run: countFilterPolicy},
+		{row: "Replaced filters and formats", reason: "it needs a stalled delivery: TestChangeIsRefusedWhileTooManySettingsAreInUse"},
 		{row: "Tags:", subtest: "tags", run: countTags},
 
 		{row: "request_timeout:", reason: "a timeout: TestDeadlinesAreSharedAndKept, TestOutage"},
