@@ -36,7 +36,8 @@ func (pl *partitionLoop) confirmExpiry(now int64) {
 		// Take the retention period from the RetentionSource, because a slow request may have given the state machine an
 		// outdated value.
 		period, ok := pl.confirmer.source.Retention(pl.spec.Topic, pl.spec.Consumer, pl.spec.Incarnation)
-		if ok && pl.machine.Confirm(pl.at(confirmed), period.Milliseconds()) {
+		at := pl.at(confirmed)
+		if ok && pl.machine.Confirm(at, pl.rules.Restores.ExpiredUpTo(at, period.Milliseconds())) {
 			pl.input(now, lease.Input{Kind: lease.Sweep})
 		}
 	}

@@ -17,15 +17,15 @@ func (m *Machine) RequireConfirmation() {
 	m.expiry.confirmation = confirmation{required: true, sentUpTo: -1}
 }
 
-// Confirm reports a check of the queue's attributes: at the given time, the retention period was at most the given value.
+// Confirm reports a check of the queue's attributes: at the given time, the messages sent up to sentUpTo had expired.
 // Both are in ms. The confirmation applies from the next Step. The result is true if more messages may now expire.
-func (m *Machine) Confirm(at, retention int64) bool {
+func (m *Machine) Confirm(at, sentUpTo int64) bool {
 	c := &m.expiry.confirmation
 	if at <= c.at || at < c.arrived {
 		return false
 	}
 	before := c.sentUpTo
-	c.at, c.sentUpTo = at, m.cfg.Restores.ExpiredUpTo(at, retention)
+	c.at, c.sentUpTo = at, sentUpTo
 	return c.sentUpTo > before
 }
 
@@ -47,7 +47,7 @@ func (m *Machine) Unconfirmed(now int64) bool {
 
 // expiredUpTo returns the latest sent time of an expired message. Config.Retention must be positive.
 func (m *Machine) expiredUpTo() int64 {
-	sent := m.cfg.Restores.ExpiredUpTo(m.now, m.cfg.Retention)
+	sent := m.cfg.Grace.ExpiredUpTo(m.now, m.cfg.Retention)
 	if c := &m.expiry.confirmation; c.required {
 		return min(sent, c.sentUpTo)
 	}

@@ -3,6 +3,8 @@ package restores
 import (
 	"slices"
 	"time"
+
+	"sqsgate/internal/restores/grace"
 )
 
 // History lists the restores that led to the present data, the oldest first. It must not be modified.
@@ -54,49 +56,51 @@ func (h History) Before(topic, created string, partition, offset int64) uint64 {
 	return 0
 }
 
-// ExpiredUpTo returns the latest sent time of a message that has expired at now. For one retention period after a
-// restore, only the messages that had expired when the backup was made count as expired.
+// ExpiredUpTo returns the latest sent time of a message that has expired at now; see [grace.Periods.ExpiredUpTo].
 func (h History) ExpiredUpTo(now, retention int64) int64 {
-	return h.inForce(retention).RecordedExpiredUpTo(now, retention)
+	return h.Grace(retention).ExpiredUpTo(now, retention)
 }
 
 // RecordedExpiredUpTo is like ExpiredUpTo, but ignores Learned. Its result is the same in every process, and never later.
 func (h History) RecordedExpiredUpTo(now, retention int64) int64 {
-	sent := now - retention
-	for _, r := range slices.Backward(h) {
-		if sent < r.Restored {
-			sent = min(sent, r.Saved-retention)
-		}
-	}
-	return sent
+	return h.periods().ExpiredUpTo(now, retention)
 }
 
 // ExpiresAt returns when a message expires. It is the inverse of ExpiredUpTo.
 func (h History) ExpiresAt(sent, retention int64) int64 {
-	for _, r := range h.inForce(retention) {
-		if sent+retention > r.Saved {
-			sent = max(sent, r.Restored)
-		}
-	}
-	return sent + retention
+	return h.Grace(retention).ExpiresAt(sent, retention)
 }
 
 // PeriodBegan returns when the last restore began a new retention period, or 0 if no restore affects expiry.
 func (h History) PeriodBegan(retention int64) int64 {
-	if len(h.inForce(retention)) == 0 {
+	if !h.InForce(retention) {
 		return 0
 	}
 	return h[len(h)-1].Restored
 }
 
-// inForce returns h, or nil once this process has known of the last restore for a whole retention period. No step of the
-// wall clock can make that happen early.
-func (h History) inForce(retention int64) History {
+// Grace returns the grace periods of the restores, or nil if they are not in force.
+func (h History) Grace(retention int64) grace.Periods {
+	if !h.InForce(retention) {
+		return nil
+	}
+	return h.periods()
+}
+
+// InForce reports whether a restore affects expiry. That ends once this process has known of the last restore for a
+// whole retention period. No step of the wall clock can make it end early.
+func (h History) InForce(retention int64) bool {
 	if len(h) == 0 {
-		return nil
+		return false
 	}
-	if learned := h[len(h)-1].Learned; !learned.IsZero() && time.Since(learned).Milliseconds() >= retention {
-		return nil
+	learned := h[len(h)-1].Learned
+	return learned.IsZero() || time.Since(learned).Milliseconds() < retention
+}
+
+func (h History) periods() grace.Periods {
+	periods := make(grace.Periods, len(h))
+	for i, r := range h {
+		periods[i] = grace.Period{Saved: r.Saved, Restored: r.Restored}
 	}
-	return h
+	return periods
 }

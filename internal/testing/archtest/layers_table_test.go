@@ -81,7 +81,7 @@ var layers = []layer{
 	{"consumer/internal/rotation", []string{"consumer/internal/fairness"}, "the order of a receive's partitions; it knows only their published states"},
 	{"consumer/internal/topology", nil, "the pure description of a topic's partitions"},
 	{"consumer/journal", []string{"consumer/lease", "internal/..."}, "the log of a queue's state"},
-	{"consumer/lease", []string{"consumer/internal/fairness", "internal/restores"}, "the pure state machine of a partition"},
+	{"consumer/lease", []string{"consumer/internal/fairness", "internal/restores/grace"}, "the pure state machine of a partition"},
 	{"consumer/relay", []string{"codec"}, "what the consumer knows of a subscription"},
 
 	{"partition", []string{"partition/...", "codec", "internal/..."}, "writing to the partitions of a topic"},
@@ -110,7 +110,8 @@ var layers = []layer{
 	{"internal/human", nil, "a leaf"},
 	{"internal/ondemand", nil, "a leaf"},
 	{"internal/repeats", nil, "a leaf"},
-	{"internal/restores", nil, "a leaf"},
+	{"internal/restores/grace", nil, "a leaf"},
+	{"internal/restores", []string{"internal/restores/grace"}, "the history of restores"},
 	{"internal/retry", []string{"internal/repeats"}, "backoffs and retry loops"},
 	{"internal/shard", nil, "a leaf"},
 	{"internal/sns/entry", nil, "the names of SNS topics and subscriptions in the catalog"},

@@ -136,17 +136,17 @@ func TestLibrariesInOnePlace(t *testing.T) {
 }
 
 // The pure core has no I/O, clock, goroutines or randomness, so it may import only packages without
-// them. time is allowed for its types, and hash/maphash for hash tables: as with maps, its random seeds
-// affect the layout but not the results.
+// them. That excludes package time. hash/maphash is allowed for hash tables: as with maps, its random
+// seeds affect the layout but not the results.
 func TestPureCore(t *testing.T) {
 	allowed := []string{
 		"bytes", "cmp", "container/heap", "crypto/md5", "encoding/binary", "errors", "fmt", "hash", "hash/crc32", "hash/maphash", "iter",
-		"maps", "math", "math/big", "math/bits", "slices", "sort", "strconv", "strings", "time", module + "/internal/format",
-		module + "/consumer/internal/fairness", module + "/internal/restores",
+		"maps", "math", "math/big", "math/bits", "slices", "sort", "strconv", "strings", module + "/internal/format",
+		module + "/consumer/internal/fairness", module + "/internal/restores/grace",
 	}
 	found := 0
 	for _, s := range tree(t) {
-		purePackage := slices.Contains([]string{"consumer/lease", "consumer/internal/fairness", "consumer/internal/topology", "internal/format", "internal/restores"}, s.pkg)
+		purePackage := slices.Contains([]string{"consumer/lease", "consumer/internal/fairness", "consumer/internal/topology", "internal/format", "internal/restores/grace"}, s.pkg)
 		pure := purePackage || s.path == "partition/map.go" || s.path == "partition/hash.go"
 		if s.test || !pure {
 			continue
