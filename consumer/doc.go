@@ -109,8 +109,8 @@ package consumer
 // The readahead (readahead.go) reads as many messages as the machine wants, and continues past delayed and blocked
 // messages (loop_set_aside.go). Message bodies go into a process-wide cache (loop_bodies.go, package bodies). If the server
 // has a read quota, evicted bodies are reread in the background (loop_rereader.go). Otherwise they are reread on delivery
-// (loop_bodies_reread.go). All reads at arbitrary offsets go through package fetch. ADR 51 has the reasons. Each large
-// read needs a read permit (turns.Turn), which bounds the memory for the reads of all queues (read_bound.go).
+// (loop_bodies_reread.go). All reads at arbitrary offsets go through package fetch. ADR 51 has the reasons. A large
+// read may wait at the read bound, which limits the memory for the reads of all queues (read_bound.go).
 //
 // # Calls
 //

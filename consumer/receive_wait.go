@@ -13,9 +13,9 @@ import (
 // backlogWait bounds how long a short poll waits for a backlog to be read. It is the longest wait of a long poll.
 const backlogWait = 20 * time.Second
 
-// If a partition's read is still queued behind other backlog reads, WatchBacklog returns an error. It does so turnNotice
+// If a partition's read still waits at the read bound, WatchBacklog returns an error. It does so boundNotice
 // before its timeout, so that the error reaches the short poll in time.
-const turnNotice = 3 * readYourWrites
+const boundNotice = 3 * readYourWrites
 
 // receiveBacklog calls receiveLoaded, and records an empty result so that later short polls can skip a useless wait.
 func (q *Queue) receiveBacklog(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
@@ -58,7 +58,7 @@ func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveReq
 			return got, err
 		}
 		if !time.Now().Before(lastRound) {
-			return nil, turnError(owners, q.currentRound())
+			return nil, boundError(owners, q.currentRound())
 		}
 		if err := q.readable(ctx); err != nil {
 			return nil, err
@@ -126,7 +126,7 @@ func (q *Queue) WatchBacklog(ctx context.Context, wait time.Duration) (pending b
 
 func (q *Queue) watchUntil(ctx context.Context, owners []*owner, lastRound time.Time) (pending bool, err error) {
 	ends := make(writtenEnds)
-	reportsTurns := time.Until(lastRound) > turnNotice
+	reportsBound := time.Until(lastRound) > boundNotice
 
 	for {
 		round := q.currentRound()
@@ -144,8 +144,8 @@ func (q *Queue) watchUntil(ctx context.Context, owners []*owner, lastRound time.
 			return ready, nil
 		case over, ready && !expected:
 			return true, nil
-		case reportsTurns && time.Until(lastRound) < turnNotice && turnError(owners, round) != nil:
-			return true, errAwaitsTurn
+		case reportsBound && time.Until(lastRound) < boundNotice && boundError(owners, round) != nil:
+			return true, errWaitsAtBound
 		case !expected:
 			awaitLoad(ctx, owners)
 		case q.watchBriefly(ctx):
