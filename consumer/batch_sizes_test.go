@@ -36,7 +36,7 @@ func TestGatheredMovesAreWrittenOnceInOrder(t *testing.T) {
 			var movers sync.WaitGroup
 			for _, batch := range slices.AppendSeq([][]string{want[:1]}, slices.Chunk(want[1:], 100)) {
 				movers.Go(func() {
-					if moved, err := q.MoveOut(t.Context(), consumer.TargetOf("x"), len(batch)); moved != len(batch) || err != nil {
+					if moved, err := startMove(t.Context(), s.c, q, consumer.TargetOf("x"), len(batch)); moved != len(batch) || err != nil {
 						t.Errorf("moved %d, %v; want %d", moved, err, len(batch))
 					}
 				})
@@ -64,7 +64,7 @@ func TestAllRejectedMovesAreReleased(t *testing.T) {
 			testcheck.Elapse(time.Second)
 
 			for batch := range slices.Chunk(all, 200) {
-				if _, err := q.MoveOut(t.Context(), consumer.TargetSources, len(batch)); !errors.Is(err, consumer.ErrQueueGone) {
+				if _, err := startMove(t.Context(), s.c, q, consumer.TargetSources, len(batch)); !errors.Is(err, consumer.ErrQueueGone) {
 					t.Fatalf("a move without a target returned %v, want ErrQueueGone", err)
 				}
 			}

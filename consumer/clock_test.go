@@ -49,7 +49,7 @@ func TestClosedQueueCountsNoMessageAsDelayed(t *testing.T) {
 		testcheck.Elapse(time.Second)
 
 		s.write(0, plain("m")...)
-		counts, err := s.c.Counts(t.Context(), s.spec())
+		counts, err := s.c.CountsAt(t.Context(), s.spec(), nil)
 		testcheck.Must(t, err)
 		if counts != (consumer.Counts{Visible: 1}) {
 			t.Errorf("the counts are %+v", counts)

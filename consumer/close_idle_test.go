@@ -43,7 +43,7 @@ func TestIdleQueueIsClosed(t *testing.T) {
 			// Reading the counts does not open the queue.
 			counts := func(want int64) {
 				t.Helper()
-				got, err := s.c.Counts(t.Context(), spec(fifo))
+				got, err := s.c.CountsAt(t.Context(), spec(fifo), nil)
 				if want := (consumer.Counts{Visible: want}); err != nil || got != want || s.c.OpenQueues() != 0 {
 					t.Errorf("fifo %v: counts %+v, %v, want %+v; %d queues are open", fifo, got, err, want, s.c.OpenQueues())
 				}

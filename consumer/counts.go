@@ -10,14 +10,13 @@ import (
 	"sqsgate/internal/retry"
 )
 
-// countOpeningWait is how long after a partition has opened Counts still waits for its first messages to be read. The
-// read can wait arbitrarily long for other backlog reads, or for an ancestor partition.
-const countOpeningWait = time.Second
-
-// Counts returns the numbers of messages, loaded or not. Every message that is not deleted, expired or moved is in exactly
-// one count; one that is being moved to another queue counts as in flight. Sends that this process acknowledged are
-// included. The errors are ErrQueueGone and ErrUnavailable. With ErrBroken, it returns an estimate.
-func (q *Queue) Counts(ctx context.Context) (Counts, error) { return q.countsAt(ctx, nil) }
+const (
+	// countOpeningWait is how long after a partition has opened a count still waits for its first messages to be read. The
+	// read can wait arbitrarily long for other backlog reads, or for an ancestor partition.
+	countOpeningWait = time.Second
+	// countOpeningInterval is the polling interval of that wait.
+	countOpeningInterval = 20 * time.Millisecond
+)
 
 func (q *Queue) countsAt(ctx context.Context, described []Offsets) (Counts, error) {
 	s, err := q.summarize(ctx, described)
@@ -76,7 +75,7 @@ func awaitOpening(ctx context.Context, owners []*owner, pending func(status) boo
 		for {
 			s := o.status()
 			waiting := pending(s) && s.behind() && time.Since(s.opened) < countOpeningWait
-			if !waiting || !retry.Wait(ctx, countedInterval, nil) {
+			if !waiting || !retry.Wait(ctx, countOpeningInterval, nil) {
 				break
 			}
 		}

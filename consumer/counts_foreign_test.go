@@ -126,7 +126,7 @@ func TestForeignCountsPauseBetweenReadsOfDelayedMessages(t *testing.T) {
 		defer s.close()
 		of := foreignSpec(time.Hour)
 		s.writeAtQuota(0, backlog, func(m *message, _ int) { m.delay = 30 })
-		first, err := s.c.Counts(t.Context(), of)
+		first, err := s.c.CountsAt(t.Context(), of, nil)
 		testcheck.Must(t, err)
 
 		testcheck.Elapse(45 * time.Second)
@@ -179,7 +179,7 @@ func TestOnlyAClientsCountCompletesAMove(t *testing.T) {
 					t.Fatal("monitoring has opened the queue")
 				}
 
-				_, err = a.c.Counts(t.Context(), a.of)
+				_, err = a.c.CountsAt(t.Context(), a.of, nil)
 				testcheck.Must(t, err)
 				testcheck.Elapse(time.Minute)
 				if got := a.stored(t, dead); !slices.Equal(got, []string{"m"}) {

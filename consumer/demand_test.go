@@ -23,7 +23,7 @@ func TestCountedQueuesYieldTheCache(t *testing.T) {
 			s.alter(&Ydb_Topic.AlterTopicRequest{Path: topic, AddConsumers: []*Ydb_Topic.Consumer{{Name: name}}})
 			counted := spec(false)
 			counted.Consumer = name
-			_, err := s.c.Counts(t.Context(), counted)
+			_, err := s.c.CountsAt(t.Context(), counted, nil)
 			testcheck.Must(t, err)
 		}
 		testcheck.Elapse(20 * time.Second)

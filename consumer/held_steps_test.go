@@ -69,7 +69,7 @@ func TestOperationsWaitForTheSlowestPartition(t *testing.T) {
 			return sendWith(t.Context(), q, s.writeTo(0), duplicates...)[1].Err
 		})
 		wantToWait(t, "a move that finds nothing", release, func() error {
-			_, err := q.MoveLoaded(t.Context(), consumer.TargetOf("x"), 1)
+			_, err := q.MoveBelow(t.Context(), consumer.TargetOf("x"), 1, s.ends(2, 5, 3))
 			return err
 		})
 		wantToWait(t, "a release of rejected messages", release, func() error { return q.ReleaseRejected(t.Context()) })

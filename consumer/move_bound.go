@@ -8,14 +8,8 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// MoveBelow is like MoveLoaded, but moves only the messages below the given end offsets, in offset order within each
-// partition. It uses only the fields Partition and End.
-func (q *Queue) MoveBelow(ctx context.Context, target uint64, maxMessages int, ends []Offsets) (moved int, err error) {
-	return q.moveLoaded(ctx, target, maxMessages, endsOf(ends))
-}
-
 // CountBelow counts the messages that MoveBelow has yet to move; see lease.Machine.CensusBelow. The messages of a
-// partition that is not served count as visible. The errors are those of Counts.
+// partition that is not served count as visible. The errors are those of [Consumer.CountsAt].
 //
 // Set the argument whole if the offsets are a fresh result of [Consumer.Offsets] for the shard. If they lack a
 // partition, they are outdated, and the error is ErrNoPartition.
@@ -91,7 +85,7 @@ func (o *owner) countBelow(start, end int64) *partitionCount {
 	return t
 }
 
-// endsOf returns the end offsets by partition. The result is never nil.
+// endsOf returns the end offsets by partition.
 func endsOf(described []Offsets) map[int64]int64 {
 	ends := make(map[int64]int64, len(described))
 	for _, p := range described {

@@ -80,7 +80,7 @@ func TestRejectedDeadLetterKeepsItsGroupInOrder(t *testing.T) {
 
 // While a message's target is unavailable, its group waits, also after a restart. Other groups flow, and short polls stop waiting.
 func TestGroupWaitsForItsMoves(t *testing.T) {
-	for name, startMove := range map[string]func(*stack, *consumer.Queue){
+	for name, begin := range map[string]func(*stack, *consumer.Queue){
 		"a dead letter": func(s *stack, q *consumer.Queue) {
 			s.fail(q, "1")
 			s.fail(q)
@@ -88,7 +88,7 @@ func TestGroupWaitsForItsMoves(t *testing.T) {
 		"a move task": func(s *stack, q *consumer.Queue) {
 			ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
 			defer cancel()
-			if moved, err := q.MoveOut(ctx, consumer.TargetOf("x"), 1); err == nil {
+			if moved, err := startMove(ctx, s.c, q, consumer.TargetOf("x"), 1); err == nil {
 				s.t.Fatalf("moved %d messages to an unavailable target", moved)
 			}
 		},
@@ -100,7 +100,7 @@ func TestGroupWaitsForItsMoves(t *testing.T) {
 				s.write(0, message{body: "1", group: "g"}, message{body: "2", group: "g"})
 				mend := s.failCalls("StreamWrite", dead)
 				q := s.c.Queue(fifoWithOneReceive())
-				startMove(s, q)
+				begin(s, q)
 
 				began := time.Now()
 				s.fail(q)

@@ -259,7 +259,7 @@ func TestMovesContinueAfterTheLossOfAJournal(t *testing.T) {
 
 		for _, body := range []string{"a", "b"} {
 			s.write(0, plain(body)...)
-			_, err := s.standard().MoveOut(t.Context(), consumer.TargetOf("x"), 1)
+			_, err := startMove(t.Context(), s.c, s.standard(), consumer.TargetOf("x"), 1)
 			testcheck.Must(t, err)
 			testcheck.Elapse(2 * time.Second)
 			s.restart()

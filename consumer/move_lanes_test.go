@@ -132,7 +132,7 @@ func TestMovesSplitTheirTarget(t *testing.T) {
 		for range rounds {
 			s.write(0, plain(slices.Repeat([]string{strings.Repeat("x", 250)}, perRound)...)...)
 			for left := perRound; left > 0; {
-				moved, err := q.MoveOut(t.Context(), consumer.TargetOf("target"), left)
+				moved, err := startMove(t.Context(), s.c, q, consumer.TargetOf("target"), left)
 				if err != nil || moved == 0 {
 					t.Fatalf("moved %d of %d: %v", moved, left, err)
 				}

@@ -24,8 +24,12 @@ func TestEmptyPartitionsShareTheRoundTripOfAMoveTask(t *testing.T) {
 			t.Errorf("the release took %v, want one round trip", took)
 		}
 
+		ends := make([]consumer.Offsets, 24)
+		for i := range ends {
+			ends[i] = consumer.Offsets{Partition: int64(i), End: 1}
+		}
 		began = time.Now()
-		_, err := q.MoveLoaded(t.Context(), consumer.TargetSources, 10)
+		_, err := q.MoveBelow(t.Context(), consumer.TargetSources, 10, ends)
 		testcheck.Must(t, err)
 		if took := time.Since(began); took < latency || took >= 2*latency {
 			t.Errorf("the move took %v, want one round trip", took)

@@ -12,7 +12,7 @@ import (
 	"sqsgate/partition"
 )
 
-// queueSink writes dead letters and the messages of MoveOut to other queues.
+// queueSink writes dead letters and the messages of MoveBelow to other queues.
 type queueSink struct {
 	*mover
 	writers sequences

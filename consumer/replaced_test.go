@@ -81,7 +81,7 @@ func TestReplacedOwnerReportsNoState(t *testing.T) {
 		"nothing to redrive": editDeleted(lease.Redrive),
 		"nothing to release": editDeleted(lease.ReleasePicks),
 		"nothing to move": func(q *consumer.Queue, _, _ consumer.Received) error {
-			_, err := q.MoveOut(context.Background(), consumer.TargetOf("x"), 10)
+			_, err := q.MoveBelow(context.Background(), consumer.TargetOf("x"), 10, []consumer.Offsets{{End: 10}})
 			return err
 		},
 		"delete again": func(q *consumer.Queue, _, deleted consumer.Received) error {

@@ -222,7 +222,8 @@ func (a *audit) slowTarget() {
 		})
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	_, _ = a.gateway().queue(a.q).MoveOut(ctx, consumer.TargetOf(a.q.dead), 3) // the moves outlast the call
+	g := a.gateway()
+	_, _ = startMove(ctx, g.consumer, g.queue(a.q), consumer.TargetOf(a.q.dead), 3) // the moves outlast the call
 	cancel()
 	a.check()
 	[]func(){a.restart, a.closeIdle, a.split}[a.rnd.IntN(3)]()
@@ -243,7 +244,7 @@ func (a *audit) check() {
 	sleep(context.Background(), time.Second)
 	c := a.gateway().consumer
 	sources := []func(context.Context) (consumer.Counts, error){
-		func(ctx context.Context) (consumer.Counts, error) { return c.Counts(ctx, a.gateway().spec(a.q)) },
+		func(ctx context.Context) (consumer.Counts, error) { return c.CountsAt(ctx, a.gateway().spec(a.q), nil) },
 		func(ctx context.Context) (consumer.Counts, error) {
 			o := c.Overview(ctx, a.gateway().spec(a.q))
 			if !o.Complete {

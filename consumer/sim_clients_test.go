@@ -305,7 +305,7 @@ func (w *world) moveOut(ctx context.Context, rnd *rand.Rand) {
 		g := w.pickFor(p.queue, rnd)
 		w.h.movingOut(p, g.name)
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-		_, err := g.queue(p.queue).MoveOut(ctx, consumer.TargetOf(p.queue.dead), 1+rnd.IntN(3))
+		_, err := startMove(ctx, g.consumer, g.queue(p.queue), consumer.TargetOf(p.queue.dead), 1+rnd.IntN(3))
 		cancel()
 		w.h.end(&p.request, outcomeOf(err), err)
 	}

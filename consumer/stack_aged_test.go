@@ -191,7 +191,7 @@ func (a *aged) interruptMove() (mend func()) {
 	mend = a.failCalls("StreamWrite", dead)
 	ctx, cancel := context.WithTimeout(a.t.Context(), time.Second)
 	defer cancel()
-	if _, err := a.c.Queue(a.of).MoveOut(ctx, consumer.TargetOf("x"), 1); err == nil {
+	if _, err := startMove(ctx, a.c, a.c.Queue(a.of), consumer.TargetOf("x"), 1); err == nil {
 		a.t.Fatal("the move was not interrupted")
 	}
 

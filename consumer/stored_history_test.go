@@ -76,7 +76,7 @@ func (h *closedHistory) act() {
 	case 6:
 		h.t.Log("a message is moved")
 		h.send(plain("bad and moved")...)
-		_, err := h.c.Queue(h.of).MoveOut(h.t.Context(), consumer.TargetOf("x"), 1)
+		_, err := startMove(h.t.Context(), h.c, h.c.Queue(h.of), consumer.TargetOf("x"), 1)
 		testcheck.Must(h.t, err)
 	default:
 		h.awaitSlot(1)
@@ -133,7 +133,7 @@ func (h *closedHistory) compare() {
 
 	h.wantRangesSkipped("a count", func() {
 		var err error
-		closed["a count"], err = h.c.Counts(ctx, h.of)
+		closed["a count"], err = h.c.CountsAt(ctx, h.of, nil)
 		testcheck.Must(h.t, err)
 	})
 	if open := h.c.Open(h.of); open != h.moving {

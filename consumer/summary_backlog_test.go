@@ -57,7 +57,7 @@ func TestCountsDoNotOpenAGrowingBacklog(t *testing.T) {
 		testcheck.Elapse(2 * time.Minute)
 
 		s.write(0, plain(numbered("m", manyArrivals)...)...)
-		got, err := s.c.Counts(t.Context(), spec(false))
+		got, err := s.c.CountsAt(t.Context(), spec(false), nil)
 		testcheck.Must(t, err)
 		if want := (consumer.Counts{Visible: backlog + manyArrivals}); got != want || s.c.Open(spec(false)) {
 			t.Errorf("counted %+v, want %+v; open: %v", got, want, s.c.Open(spec(false)))

@@ -14,7 +14,7 @@ type watcher func(*stack, consumer.Spec) consumer.Counts
 func watchers() map[string]watcher {
 	return map[string]watcher{
 		"counts": func(s *stack, of consumer.Spec) consumer.Counts {
-			counts, err := s.c.Counts(s.t.Context(), of)
+			counts, err := s.c.CountsAt(s.t.Context(), of, nil)
 			testcheck.Must(s.t, err)
 			return counts
 		},

@@ -206,7 +206,7 @@ func TestRejectedMovesAreReleasedInEachPartition(t *testing.T) {
 		q := s.standard()
 		s.wantCounts(q, 13, 0, 0)
 
-		moved, err := q.MoveOut(t.Context(), consumer.TargetOf("x"), 20)
+		moved, err := startMove(t.Context(), s.c, q, consumer.TargetOf("x"), 20)
 		if _, unmovable := errors.AsType[*consumer.UnmovableError](err); !unmovable || moved != 10 {
 			t.Errorf("moved %d, %v; want 10 and an UnmovableError", moved, err)
 		}

@@ -32,12 +32,11 @@ type operation struct {
 	edit         *forward.Edit
 	offsets      []forward.Offsets // for a purge, count or move; a purge or count fetches them if nil
 
-	// belowEnds makes opMove and opCounts ignore the messages at or beyond the end offsets in operation.offsets.
+	// belowEnds makes opCounts ignore the messages at or beyond the end offsets in operation.offsets. opMove always
+	// ignores them, but must set it for an owner that runs release 0.19.
 	belowEnds bool
 	// allPartitions makes opCounts fail if operation.offsets lacks one of the shard's partitions.
 	allPartitions bool
-	// noWait makes opMove return at once if no message is in memory, instead of waiting for the topic to be read.
-	noWait bool
 	// backlog modifies opWatch, which waits for a shard to have messages: the wait also ends once the shard has read its
 	// backlog. With no wait time, it instead tells the shard that the client of a short poll has disconnected.
 	backlog bool

@@ -81,7 +81,7 @@ func (b *Broker) encodeOperation(q *Queue, op *operation, relayed bool) ([]byte,
 		Kind: uint8(op.kind), Queue: q.Name, Incarnation: q.Incarnation, View: b.Homes.View(), Relay: relayed, Shard: q.spec.Shard,
 		Repeated: op.repeated, Handles: op.handles, Messages: op.messages, Seen: op.seen, Target: op.target, Only: op.only, Most: op.maxMessages, Peek: op.peek, Edit: op.edit,
 		Max: op.receive.Max, Visibility: op.receive.Visibility, Wait: op.ownerRequest().Wait, AttemptID: op.receive.AttemptID,
-		Stamp: op.stamp, Restore: op.restore, Offsets: op.offsets, NoWait: op.noWait, Backlog: op.backlog, Below: op.belowEnds, Whole: op.allPartitions,
+		Stamp: op.stamp, Restore: op.restore, Offsets: op.offsets, Backlog: op.backlog, Below: op.belowEnds, Whole: op.allPartitions,
 		WholeSend: op.writeOptions.Whole, Part: op.writeOptions.Part, Resent: op.writeOptions.Resent,
 	}
 	w.Wrote = b.ownWrites(q, op)
@@ -123,7 +123,7 @@ func operationOf(w *forward.Operation) *operation {
 	op := &operation{
 		kind: kind(w.Kind), relayed: w.Relay, repeated: w.Repeated,
 		seen: w.Seen, target: w.Target, only: w.Only, maxMessages: w.Most, peek: w.Peek, edit: w.Edit,
-		stamp: w.Stamp, restore: w.Restore, offsets: w.Offsets, noWait: w.NoWait, backlog: w.Backlog, belowEnds: w.Below, allPartitions: w.Whole,
+		stamp: w.Stamp, restore: w.Restore, offsets: w.Offsets, backlog: w.Backlog, belowEnds: w.Below, allPartitions: w.Whole,
 	}
 	described := op.kind.describe()
 	switch described.arguments {

@@ -14,30 +14,10 @@ import (
 const (
 	// moveRoundTimeout bounds one batch of a move task. Messages that have begun to move continue after the timeout.
 	moveRoundTimeout = time.Minute
-	// countedWait is how long Move waits for messages that are counted as visible but cannot be moved. They
-	// may still be loading, or may wait for an in-flight message of their FIFO group.
-	countedWait = 5 * time.Second
 	// moveGrace is how long a forwarded opMove may continue after its context has ended. That leaves time to detect a dead
 	// connection and send a retry, which fences off the lost attempt.
 	moveGrace = 3 * time.Second
 )
-
-// Move moves up to maxMessages visible messages to the destination queue. If the destination is empty, each message
-// returns to the queue that it was dead-lettered from. A result of 0 without an error means that no message can be
-// moved.
-func (b *Broker) Move(ctx context.Context, source, destination string, maxMessages int) (int, error) {
-	ctx, cancel := context.WithTimeout(ctx, moveRoundTimeout)
-	defer cancel()
-	q, err := b.Lookup(ctx, source)
-	if err != nil {
-		return 0, err
-	}
-	moved, err := b.moveCounted(ctx, q, &operation{kind: opMove, target: b.targetOf(destination), maxMessages: maxMessages, noWait: true})
-	if err != nil {
-		return moved, fmt.Errorf("moving messages of %s: %w", source, err)
-	}
-	return moved, nil
-}
 
 // targetOf returns the number that identifies a destination queue in opMove. An empty destination means
 // each message's source queue.
@@ -59,29 +39,6 @@ func (b *Broker) ReleaseRejected(ctx context.Context, source string) error {
 		return b.dispatch(ctx, shard, &operation{kind: opReleaseRejected}).err
 	})
 	return errors.Join(errs...)
-}
-
-// moveCounted moves messages. If none can be moved although the queue reports visible ones, it retries
-// for up to countedWait.
-func (b *Broker) moveCounted(ctx context.Context, q *Queue, op *operation) (int, error) {
-	deadline := time.Now().Add(countedWait)
-	backoff := retry.Backoff{First: 20 * time.Millisecond, Last: 200 * time.Millisecond}
-	for attempt := 0; ; attempt++ {
-		o := b.moveShards(ctx, q, op)
-		if o.moved > 0 || o.err != nil || time.Now().After(deadline) {
-			return o.moved, o.err
-		}
-		if attempt == 0 {
-			b.AwaitPublications(ctx, q)
-		}
-		counts, err := b.counts(ctx, q)
-		if err != nil || counts.Visible == 0 {
-			return 0, err
-		}
-		if !backoff.Wait(ctx, attempt) {
-			return 0, consumer.ErrUnavailable
-		}
-	}
 }
 
 // moveShards tries the shards in order until one moves a message or fails, skipping unreadable shards (ErrBroken).
@@ -116,17 +73,14 @@ func (b *Broker) moveShard(ctx context.Context, q *Queue, op *operation) outcome
 	if err := ctx.Err(); err != nil {
 		return outcome{err: fmt.Errorf("%w: %w", consumer.ErrUnavailable, err)}
 	}
-	if op.belowEnds {
-		own := *op
-		own.offsets = offsetsOf(q, op.offsets)
-		if len(own.offsets) == 0 {
-			return outcome{}
-		}
-		op = &own
+	own := *op
+	own.offsets = offsetsOf(q, op.offsets)
+	if len(own.offsets) == 0 {
+		return outcome{}
 	}
 
 	if !b.Clustered() || b.Homes.Here(q.key) {
-		return b.dispatch(ctx, q, op)
+		return b.dispatch(ctx, q, &own)
 	}
 	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
@@ -136,7 +90,7 @@ func (b *Broker) moveShard(ctx context.Context, q *Queue, op *operation) outcome
 	})
 	defer stop()
 	defer b.noteMoves(q)
-	return b.dispatch(extended, q, op)
+	return b.dispatch(extended, q, &own)
 }
 
 // noteMoves keeps this gateway's counts current after it has asked for messages to be moved out of a shard. If another

@@ -37,8 +37,9 @@ func (b *Broker) Ends(ctx context.Context, q *Queue) (ends string, counts consum
 	return ends, counts, err
 }
 
-// MoveBelow moves messages like Move, but only those below the end offsets that Ends has returned. It
-// does not wait for messages that cannot be moved yet.
+// MoveBelow moves up to maxMessages visible messages below the end offsets that Ends has returned. If the destination is
+// empty, each message returns to the queue that it was dead-lettered from. It does not wait for messages that cannot be
+// moved yet.
 func (b *Broker) MoveBelow(ctx context.Context, source, destination, ends string, maxMessages int) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, moveRoundTimeout)
 	defer cancel()
@@ -47,7 +48,7 @@ func (b *Broker) MoveBelow(ctx context.Context, source, destination, ends string
 		return 0, err
 	}
 
-	o := b.moveShards(ctx, q, &operation{kind: opMove, target: b.targetOf(destination), maxMessages: maxMessages, noWait: true, offsets: offsets, belowEnds: true})
+	o := b.moveShards(ctx, q, &operation{kind: opMove, target: b.targetOf(destination), maxMessages: maxMessages, offsets: offsets, belowEnds: true})
 	if o.err != nil {
 		return o.moved, fmt.Errorf("moving messages of %s: %w", source, o.err)
 	}

@@ -126,16 +126,7 @@ func (b *Broker) runSend(ctx context.Context, q *Queue, op operation) outcome {
 }
 
 func (b *Broker) runMove(ctx context.Context, q *Queue, op operation) outcome {
-	if op.belowEnds {
-		moved, err := b.Consumer.Queue(q.spec).MoveBelow(ctx, op.target, op.maxMessages, consumerOffsets(q, op.offsets))
-		return outcome{moved: moved, err: err}
-	}
-
-	move := b.Consumer.Queue(q.spec).MoveOut
-	if op.noWait {
-		move = b.Consumer.Queue(q.spec).MoveLoaded
-	}
-	moved, err := move(ctx, op.target, op.maxMessages)
+	moved, err := b.Consumer.Queue(q.spec).MoveBelow(ctx, op.target, op.maxMessages, consumerOffsets(q, op.offsets))
 	return outcome{moved: moved, err: err}
 }
 

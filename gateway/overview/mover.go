@@ -22,26 +22,17 @@ func NewMover(o *Overview, checkLoop func(source, destination string) error) *Mo
 	return &Mover{overview: o, broker: o.broker, checkLoop: checkLoop}
 }
 
-// MoveMessages moves up to maxMessages of a queue's visible messages.
-func (m *Mover) MoveMessages(ctx context.Context, source, destination string, maxMessages int) (int, error) {
-	return m.moveForTask(source, destination, func(to string) (int, error) { return m.broker.Move(ctx, source, to, maxMessages) })
-}
-
-// MoveBelow is like MoveMessages, but moves only messages below the given end offsets, which come from EndOffsets. It
-// implements movetask.Mover.
+// MoveBelow moves up to maxMessages of a queue's visible messages below the given end offsets, which come from
+// EndOffsets. For a task marked Confined, it allows only destinations that currently use the source as their dead-letter
+// queue. It implements movetask.Mover.
 func (m *Mover) MoveBelow(ctx context.Context, source, destination, ends string, maxMessages int) (int, error) {
-	return m.moveForTask(source, destination, func(to string) (int, error) { return m.broker.MoveBelow(ctx, source, to, ends, maxMessages) })
-}
-
-// moveForTask calls move after checking that the messages would not loop back to the source. For a task marked
-// Confined, it allows only destinations that currently use the source as their dead-letter queue.
-func (m *Mover) moveForTask(source, destination string, move func(destination string) (int, error)) (int, error) {
 	// StartMessageMoveTask rejects loops too, but earlier releases did not, and a new
 	// subscription can create one later.
 	if err := m.checkLoop(source, destination); err != nil {
 		return 0, &consumer.UnmovableError{Reason: err}
 	}
 
+	move := func(to string) (int, error) { return m.broker.MoveBelow(ctx, source, to, ends, maxMessages) }
 	if tasks := m.broker.Catalog.Tasks(source); destination == "" && len(tasks) > 0 && tasks[0].Confined {
 		return m.broker.MoveToCurrentSources(source, move)
 	}

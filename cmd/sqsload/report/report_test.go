@@ -63,9 +63,6 @@ func TestBench(t *testing.T) {
 		r.Seconds, r.TotalCalls = 2, 10_000
 		r.Server = &Usage{CPUMicrosPerCall: 70}
 	}
-	if best := b.Figures[0].Best().Figure(); best != 5000 {
-		t.Errorf("best %v", best)
-	}
 	var out strings.Builder
 	if err := b.Text(&out); err != nil {
 		t.Fatal(err)

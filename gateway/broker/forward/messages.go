@@ -37,14 +37,11 @@ type Operation struct {
 	Peek       *Peek           `msg:"p,omitempty"`
 	Edit       *Edit           `msg:"ed,omitempty"`
 
-	// Offsets passes the partitions' offsets for a purge or a message count, which saves the owner a call to YDB.
-	// NoWait makes a move return at once if no message is loaded. Gateways of protocol 4 ignore both: they fetch the
-	// offsets themselves, and they wait.
+	// Offsets passes the partitions' offsets for a move, a purge or a message count, which saves the owner a call to YDB.
 	Offsets []Offsets `msg:"of,omitempty"`
-	NoWait  bool      `msg:"nw,omitempty"`
 
-	// Below restricts a move or a count to the messages below the end offsets in Offsets, and Whole says
-	// that Offsets has all partitions of the shard.
+	// Below restricts a count to the messages below the end offsets in Offsets. A move always sets it, because a gateway
+	// of release 0.19 would otherwise ignore them. Whole says that Offsets has all partitions of the shard.
 	Below bool `msg:"be,omitempty"`
 	Whole bool `msg:"wh,omitempty"`
 

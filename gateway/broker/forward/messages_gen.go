@@ -328,8 +328,8 @@ func (z *Offsets) Msgsize() (s int) {
 func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// check for omitted fields
-	zb0001Len := uint32(32)
-	var zb0001Mask uint32 /* 32 bits */
+	zb0001Len := uint32(31)
+	var zb0001Mask uint32 /* 31 bits */
 	_ = zb0001Mask
 	if z.Shard == 0 {
 		zb0001Len--
@@ -411,37 +411,33 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 		zb0001Len--
 		zb0001Mask |= 0x800000
 	}
-	if z.NoWait == false {
+	if z.Below == false {
 		zb0001Len--
 		zb0001Mask |= 0x1000000
 	}
-	if z.Below == false {
+	if z.Whole == false {
 		zb0001Len--
 		zb0001Mask |= 0x2000000
 	}
-	if z.Whole == false {
+	if z.Backlog == false {
 		zb0001Len--
 		zb0001Mask |= 0x4000000
 	}
-	if z.Backlog == false {
+	if z.WholeSend == false {
 		zb0001Len--
 		zb0001Mask |= 0x8000000
 	}
-	if z.WholeSend == false {
+	if z.Part == false {
 		zb0001Len--
 		zb0001Mask |= 0x10000000
 	}
-	if z.Part == false {
+	if z.Resent == false {
 		zb0001Len--
 		zb0001Mask |= 0x20000000
 	}
-	if z.Resent == false {
-		zb0001Len--
-		zb0001Mask |= 0x40000000
-	}
 	if z.Depth == false {
 		zb0001Len--
-		zb0001Mask |= 0x80000000
+		zb0001Mask |= 0x40000000
 	}
 	// variable map header, size zb0001Len
 	o = msgp.AppendMapHeader(o, zb0001Len)
@@ -618,41 +614,36 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 			}
 		}
 		if (zb0001Mask & 0x1000000) == 0 { // if not omitted
-			// string "nw"
-			o = append(o, 0xa2, 0x6e, 0x77)
-			o = msgp.AppendBool(o, z.NoWait)
-		}
-		if (zb0001Mask & 0x2000000) == 0 { // if not omitted
 			// string "be"
 			o = append(o, 0xa2, 0x62, 0x65)
 			o = msgp.AppendBool(o, z.Below)
 		}
-		if (zb0001Mask & 0x4000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x2000000) == 0 { // if not omitted
 			// string "wh"
 			o = append(o, 0xa2, 0x77, 0x68)
 			o = msgp.AppendBool(o, z.Whole)
 		}
-		if (zb0001Mask & 0x8000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x4000000) == 0 { // if not omitted
 			// string "bl"
 			o = append(o, 0xa2, 0x62, 0x6c)
 			o = msgp.AppendBool(o, z.Backlog)
 		}
-		if (zb0001Mask & 0x10000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x8000000) == 0 { // if not omitted
 			// string "ws"
 			o = append(o, 0xa2, 0x77, 0x73)
 			o = msgp.AppendBool(o, z.WholeSend)
 		}
-		if (zb0001Mask & 0x20000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x10000000) == 0 { // if not omitted
 			// string "pa"
 			o = append(o, 0xa2, 0x70, 0x61)
 			o = msgp.AppendBool(o, z.Part)
 		}
-		if (zb0001Mask & 0x40000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x20000000) == 0 { // if not omitted
 			// string "rs"
 			o = append(o, 0xa2, 0x72, 0x73)
 			o = msgp.AppendBool(o, z.Resent)
 		}
-		if (zb0001Mask & 0x80000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x40000000) == 0 { // if not omitted
 			// string "e"
 			o = append(o, 0xa1, 0x65)
 			o = msgp.AppendBool(o, z.Depth)
@@ -961,12 +952,6 @@ func (z *Operation) UnmarshalMsg(bts []byte) (o []byte, err error) {
 					return
 				}
 			}
-		case "nw":
-			z.NoWait, bts, err = msgp.ReadBoolBytes(bts)
-			if err != nil {
-				err = msgp.WrapError(err, "NoWait")
-				return
-			}
 		case "be":
 			z.Below, bts, err = msgp.ReadBoolBytes(bts)
 			if err != nil {
@@ -1059,7 +1044,7 @@ func (z *Operation) Msgsize() (s int) {
 	for za0005 := range z.Offsets {
 		s += z.Offsets[za0005].Msgsize()
 	}
-	s += 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 2 + msgp.BoolSize
+	s += 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 2 + msgp.BoolSize
 	return
 }
 

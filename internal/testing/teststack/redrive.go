@@ -74,6 +74,20 @@ func (s *Stack) StartMove(source, destination string, rate int) (handle string) 
 	return Text(s.Call("StartMessageMoveTask", in)["TaskHandle"])
 }
 
+// EndOffsets returns the end offsets that a new move task of a queue would have.
+func (s *Stack) EndOffsets(source string) string {
+	s.T.Helper()
+	ends, _, err := s.Server.Mover().EndOffsets(s.T.Context(), source)
+	testcheck.Must(s.T, err)
+	return ends
+}
+
+// MoveRound runs the first round of a new move task, without storing the task.
+func (s *Stack) MoveRound(source, destination string, maxMessages int) (moved int, err error) {
+	s.T.Helper()
+	return s.Server.Mover().MoveBelow(s.T.Context(), source, destination, s.EndOffsets(source), maxMessages)
+}
+
 // MoveState describes the latest task of a queue, such as "RUNNING 2/5".
 func (s *Stack) MoveState(source string) string {
 	t := s.Catalog.Tasks(source)[0]

@@ -77,7 +77,7 @@ func TestLastingWriteToItsOwnTopicIsRejected(t *testing.T) {
 		} {
 			s.WantError("StartMessageMoveTask", task, 400, "cannot move to jobs, because it shares the YDB topic of jobs@dead.")
 		}
-		_, err = s.Server.Mover().MoveMessages(t.Context(), "jobs@dead", "jobs", 1)
+		_, err = s.MoveRound("jobs@dead", "jobs", 1)
 		if !errors.As(err, new(*consumer.UnmovableError)) {
 			t.Errorf("a round of a stored task returns %v", err)
 		}
@@ -124,7 +124,7 @@ func TestLastingWriteBackThroughSNSIsRejected(t *testing.T) {
 			if w := s.AdminDo(admin.Options{}, http.MethodPost, "subscribed/messages/redrive?all=true&to="+target); w.Code != http.StatusBadRequest {
 				t.Errorf("the operator's redrive has status %d with %s", w.Code, w.Body)
 			}
-			if _, err := s.Server.Mover().MoveMessages(t.Context(), "subscribed", target, 1); !errors.As(err, new(*consumer.UnmovableError)) {
+			if _, err := s.MoveRound("subscribed", target, 1); !errors.As(err, new(*consumer.UnmovableError)) {
 				t.Errorf("a round of a stored task returns %v", err)
 			}
 		}

@@ -298,10 +298,11 @@ func TestLateAttempt(t *testing.T) {
 		"move of a task that was canceled": func(l *lateLink) {
 			l.sender.CreateQueue("to.fifo", object{"FifoQueue": "true"})
 			l.send(l.owner, "x")
+			ends := l.sender.EndOffsets("q.fifo")
 			ctx, cancel := context.WithCancel(l.t.Context())
 			defer cancel()
 			l.hold(1, cancel)
-			if moved, err := l.sender.Server.Mover().MoveMessages(ctx, "q.fifo", "to.fifo", 10); moved > 0 || err == nil {
+			if moved, err := l.sender.Server.Mover().MoveBelow(ctx, "q.fifo", "to.fifo", ends, 10); moved > 0 || err == nil {
 				l.t.Fatalf("moved %d messages: %v", moved, err)
 			}
 			l.deliver()

@@ -1,11 +1,13 @@
 package cluster_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"sqsgate/consumer"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/testing/teststack"
@@ -101,10 +103,11 @@ func TestLostMoveIsInDoubt(t *testing.T) {
 		for range 3 {
 			l.home.Call("SendMessage", object{"QueueUrl": l.queue, "MessageBody": "x"})
 		}
+		ends := l.other.EndOffsets("q")
 		synctest.Wait() // A move takes only messages that are loaded.
 		l.lose(func() {
-			if moved, err := l.other.Server.Mover().MoveMessages(t.Context(), "q", "target", 2); err == nil {
-				t.Errorf("moved %d without an error", moved)
+			if moved, err := l.other.Server.Mover().MoveBelow(t.Context(), "q", "target", ends, 2); !errors.Is(err, consumer.ErrInDoubt) {
+				t.Errorf("moved %d with the error %v, want ErrInDoubt", moved, err)
 			}
 		}, func() {})
 		left, err := l.other.Server.Mover().VisibleMessages(t.Context(), "q")

@@ -342,10 +342,11 @@ func TestShardedDeadLettersAndMoveTask(t *testing.T) {
 		if n := m.Count(dead, "ApproximateNumberOfMessages"); n != 6 {
 			t.Fatalf("%d dead letters", n)
 		}
+		ends := m.EndOffsets("dead.fifo")
 		moved := 0
 		for round, n := 0, 1; n > 0 && round < 10; round++ { // as a move task does
 			var err error
-			n, err = f.All[round%3].Server.Mover().MoveMessages(t.Context(), "dead.fifo", "", 100)
+			n, err = f.All[round%3].Server.Mover().MoveBelow(t.Context(), "dead.fifo", "", ends, 100)
 			testcheck.Must(t, err)
 			moved += n
 		}

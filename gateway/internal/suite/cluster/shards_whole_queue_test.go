@@ -53,7 +53,7 @@ func TestBrokenShardLeavesTheOthersServed(t *testing.T) {
 			t.Errorf("counted %d messages, want 3", n)
 		}
 		for range 3 {
-			_, err := m.Server.Mover().MoveMessages(t.Context(), "q", "to", 10)
+			_, err := m.MoveRound("q", "to", 10)
 			testcheck.Must(t, err)
 		}
 		if n := m.Count(to, "ApproximateNumberOfMessages"); n != 2 {
@@ -62,7 +62,7 @@ func TestBrokenShardLeavesTheOthersServed(t *testing.T) {
 	})
 }
 
-func TestMoveWaitsOnceForAllShards(t *testing.T) {
+func TestMoveDoesNotWaitForBlockedShards(t *testing.T) {
 	teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
 		m := f.All[0]
 		q := m.CreateQueue("q.fifo", teststack.Sharded("q.fifo", 3, "VisibilityTimeout", "600"))
@@ -73,8 +73,8 @@ func TestMoveWaitsOnceForAllShards(t *testing.T) {
 			m.SendToShard(q, s, 3, "blocked")
 		}
 		began := time.Now()
-		moved, err := m.Server.Mover().MoveMessages(t.Context(), "q.fifo", "to.fifo", 10)
-		if took := time.Since(began); moved != 0 || err != nil || took > 6*time.Second {
+		moved, err := m.MoveRound("q.fifo", "to.fifo", 10)
+		if took := time.Since(began); moved != 0 || err != nil || took > time.Second {
 			t.Errorf("moved %d messages in %v: %v", moved, took, err)
 		}
 	})
@@ -151,7 +151,7 @@ func TestOperationsSeeEarlierPublications(t *testing.T) {
 			t.Errorf("counted %d messages", n)
 		}
 		publish("moved")
-		if n, err := m.Server.Mover().MoveMessages(t.Context(), "moved", "to", 10); n != 1 || err != nil {
+		if n, err := m.MoveRound("moved", "to", 10); n != 1 || err != nil {
 			t.Errorf("moved %d messages: %v", n, err)
 		}
 		q := publish("purged")

@@ -19,8 +19,7 @@ func TestRejectionPassesTheTurnOfAMove(t *testing.T) {
 			s.SendToShard(jobs, 1, 2, "first")
 			s.SendToShard(jobs, 1, 2, "second")
 			s.FailAll(jobs)
-			ends, _, err := s.Server.Mover().EndOffsets(t.Context(), dead)
-			testcheck.Must(t, err)
+			ends := s.EndOffsets(dead)
 
 			for round, want := range []int{0, 1, 1} {
 				if moved, err := s.Server.Mover().MoveBelow(t.Context(), dead, "", ends, 1); moved != want {

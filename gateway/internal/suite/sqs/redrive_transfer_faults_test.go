@@ -198,7 +198,7 @@ func TestMoveTaskCountsAMessageThatWasRejected(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
 		s.SendGrouped(s.CreateQueue("q", nil), "a1")
-		if moved, err := s.Server.Mover().MoveMessages(t.Context(), "q", "", 1); moved != 0 || err == nil {
+		if moved, err := s.MoveRound("q", "", 1); moved != 0 || err == nil {
 			t.Fatalf("moved %d messages without a source, %v", moved, err)
 		}
 
