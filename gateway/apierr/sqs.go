@@ -79,7 +79,7 @@ func sqsWording(class broker.Class) wording {
 	return [broker.Classes]wording{
 		broker.SharedConsumer: {api.UnsupportedOperation, "The consumer %s of the topic %s is a shared consumer, which YDB itself serves, so this server cannot receive its messages. " +
 			"Choose another consumer with the queue name TOPIC@CONSUMER, or with the gateway's --consumer for all queues."},
-		broker.ServerLimit:        {api.OverLimit, "A limit of this server has been reached: limits.%s is %d."},
+		broker.ServerLimit:        {api.OverLimit, "A limit of this server has been reached: limits.%s is %s."},
 		broker.DatabaseLimit:      {api.OverLimit, "The database has reached one of its limits: %s. Delete a queue, or have the limit raised."},
 		broker.SchemaQuota:        {api.ServiceUnavailable, "The database's quota of schema operations is used up. Try again later."},
 		broker.DiskFull:           {api.ServiceUnavailable, "The server's disk is full. Try again when space has been freed."},

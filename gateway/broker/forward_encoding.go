@@ -2,79 +2,16 @@ package broker
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
-
 	"sqsgate/cluster/packed"
-	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/broker/forward"
 	"sqsgate/gateway/broker/homes"
-	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
-
-// sentinels lists the errors that keep their identity when sent to another gateway. An error's index is its code on the
-// wire, so the order must not change.
-func sentinels() []error {
-	return []error{
-		consumer.ErrUnavailable, // also stands for every unlisted error
-		consumer.ErrHandle, consumer.ErrExpired, consumer.ErrGone, consumer.ErrTooLong, consumer.ErrOverLimit,
-		consumer.ErrThrottled, consumer.ErrBusy, consumer.ErrQueueGone, consumer.ErrMoved,
-		partition.ErrUnavailable, partition.ErrThrottled, partition.ErrOverloaded, partition.ErrDenied, partition.ErrTopicGone, partition.ErrRejected,
-		codec.ErrMetadataTooLarge, ErrPurged, consumer.ErrOtherQueue, consumer.ErrInDoubt, consumer.ErrNoPartition,
-		consumer.ErrBroken,
-	}
-}
-
-// The codes of errors that are not sentinels. A gateway that does not know a code treats it as ErrUnavailable.
-const (
-	unmovable      = 1000 // *consumer.UnmovableError
-	diskFull       = 1001 // a write that failed because of ydb.DiskFull
-	periodRequired = 1002 // ErrPeriodRequired
-)
-
-func encodeError(err error) *forward.Error {
-	if err == nil {
-		return nil
-	}
-	if cannot, ok := errors.AsType[*consumer.UnmovableError](err); ok {
-		return &forward.Error{Of: unmovable, Text: cannot.Reason.Error()}
-	}
-	if rejection, ok := errors.AsType[*ydb.Error](err); ok && ydb.DiskFull(err) && !retryable(err) {
-		return &forward.Error{Of: diskFull, Text: rejection.Issues}
-	}
-	if errors.Is(err, ErrPeriodRequired) {
-		return &forward.Error{Of: periodRequired, Text: err.Error()}
-	}
-	// Skip the first sentinel, ErrUnavailable. It is the fallback if no other sentinel matches.
-	code := 1 + slices.IndexFunc(sentinels()[1:], func(known error) bool { return errors.Is(err, known) })
-	return &forward.Error{Of: code, Text: err.Error()}
-}
-
-func decodeError(e *forward.Error) error {
-	if e == nil {
-		return nil
-	}
-	list := sentinels()
-	switch {
-	case e.Of == unmovable:
-		return &consumer.UnmovableError{Reason: errors.New(e.Text)}
-	case e.Of == diskFull:
-		return fmt.Errorf("at the queue owner: %w", &ydb.Error{Code: Ydb.StatusIds_OVERLOADED, Issues: e.Text})
-	case e.Of == periodRequired:
-		return ErrPeriodRequired
-	case e.Of < 0 || e.Of >= len(list):
-		return fmt.Errorf("%w: %s", list[0], e.Text)
-	case e.Text == list[e.Of].Error():
-		return list[e.Of]
-	}
-	return fmt.Errorf("%w: at the queue owner: %s", list[e.Of], e.Text)
-}
 
 func (b *Broker) encodeOperation(q *Queue, op *operation, relayed bool) ([]byte, error) {
 	w := forward.Operation{

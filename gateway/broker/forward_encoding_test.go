@@ -2,19 +2,15 @@ package broker
 
 import (
 	"errors"
-	"fmt"
 	"reflect"
 	"runtime"
 	"testing"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
-
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/broker/forward"
 	"sqsgate/gateway/broker/homes"
-	"sqsgate/internal/ydb"
 )
 
 // Any input from another gateway decodes to a valid operation or is rejected.
@@ -98,38 +94,8 @@ func TestMessageIsForwardedWhole(t *testing.T) {
 	}
 }
 
-func TestFullDiskIsForwarded(t *testing.T) {
-	cause := &ydb.Error{Code: Ydb.StatusIds_OVERLOADED, Issues: "Disk is full: messages are rejected"}
-	err := decodeError(encodeError(fmt.Errorf("writing: %w", cause)))
-	if class, _ := Classify(err); class != DiskFull || retryable(err) {
-		t.Errorf("%v has class %v", err, class)
-	}
-}
-
-func TestBrokenShardIsForwardedAndNotRetried(t *testing.T) {
+func TestOperationThatWasNotRunIsSentElsewhere(t *testing.T) {
 	t.Parallel()
-	err := decodeError(encodeError(fmt.Errorf("receiving: %w", consumer.ErrBroken)))
-	if class, _ := Classify(err); !errors.Is(err, consumer.ErrBroken) || class != Unavailable || retryable(err) {
-		t.Errorf("%v has class %v", err, class)
-	}
-}
-
-func TestErrorsKeepTheirMeaningWhenForwarded(t *testing.T) {
-	t.Parallel()
-	for _, want := range sentinels() {
-		if got := decodeError(encodeError(fmt.Errorf("a detail: %w", want))); !errors.Is(got, want) {
-			t.Errorf("%q arrives as %v", want, got)
-		}
-	}
-
-	rejection := decodeError(encodeError(&consumer.UnmovableError{Reason: errors.New("too large")}))
-	if !errors.As(rejection, new(*consumer.UnmovableError)) {
-		t.Errorf("a rejected move arrives as %v", rejection)
-	}
-	if got := decodeError(&forward.Error{Of: len(sentinels())}); !errors.Is(got, consumer.ErrUnavailable) {
-		t.Errorf("the error of a later release arrives as %v", got)
-	}
-
 	purge := attempt{op: operation{kind: opPurge}}
 	if _, err := purge.decode(marshalOutcome(t, &forward.Outcome{Elsewhere: true})); !errors.Is(err, homes.ErrElsewhere) {
 		t.Errorf("a purge that its recipient has not run ends with %v", err)

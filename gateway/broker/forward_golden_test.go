@@ -232,14 +232,30 @@ func TestGoldenResponses(t *testing.T) {
 
 func TestGoldenErrors(t *testing.T) {
 	t.Parallel()
-	errs := append(sentinels(),
-		errors.New("unlisted"),
+	errs := []error{
+		consumer.ErrUnavailable,
 		&consumer.UnmovableError{Reason: errors.New("reason")},
 		&ydb.Error{Code: Ydb.StatusIds_OVERLOADED, Issues: "Disk is full: messages are rejected"},
-	)
+	}
+	for _, row := range errorTable {
+		if row.code != 0 && !errors.Is(row.sentinel, ErrPeriodRequired) {
+			errs = append(errs, row.sentinel)
+		}
+	}
 	for _, err := range errs {
 		o := outcome{err: err}
 		w := o.wire()
 		wantGolden(t, fmt.Sprintf("error %d", w.Err.Of), marshalOutcome(t, w))
+	}
+
+	// The texts of these errors may change, so the golden lines omit them.
+	wantWithoutText := func(name string, err error) {
+		e := encodeError(err)
+		e.Text = ""
+		wantGolden(t, name, marshalOutcome(t, &forward.Outcome{Err: e}))
+	}
+	wantWithoutText("error period required", ErrPeriodRequired)
+	for class, example := range errorOfEachClass() {
+		wantWithoutText(fmt.Sprintf("error of class %d", class), example)
 	}
 }

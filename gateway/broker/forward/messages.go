@@ -189,6 +189,11 @@ type Received struct {
 type Error struct {
 	Of   int    `msg:"o"`
 	Text string `msg:"t"`
+
+	// Class and Details are the result of broker.Classify. They are omitted if Of implies them. Gateways of release 0.19
+	// omit and ignore both.
+	Class   *uint8   `msg:"c,omitempty"`
+	Details []string `msg:"d,omitempty"`
 }
 
 // The types below define the wire names of the codec types' fields. A change to a codec type does

@@ -161,15 +161,49 @@ func (z *Edit) Msgsize() (s int) {
 }
 
 // MarshalMsg implements msgp.Marshaler
-func (z Error) MarshalMsg(b []byte) (o []byte, err error) {
+func (z *Error) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
-	// map header, size 2
-	// string "o"
-	o = append(o, 0x82, 0xa1, 0x6f)
-	o = msgp.AppendInt(o, z.Of)
-	// string "t"
-	o = append(o, 0xa1, 0x74)
-	o = msgp.AppendString(o, z.Text)
+	// check for omitted fields
+	zb0001Len := uint32(4)
+	var zb0001Mask uint8 /* 4 bits */
+	_ = zb0001Mask
+	if z.Class == nil {
+		zb0001Len--
+		zb0001Mask |= 0x4
+	}
+	if z.Details == nil {
+		zb0001Len--
+		zb0001Mask |= 0x8
+	}
+	// variable map header, size zb0001Len
+	o = append(o, 0x80|uint8(zb0001Len))
+
+	// skip if no fields are to be emitted
+	if zb0001Len != 0 {
+		// string "o"
+		o = append(o, 0xa1, 0x6f)
+		o = msgp.AppendInt(o, z.Of)
+		// string "t"
+		o = append(o, 0xa1, 0x74)
+		o = msgp.AppendString(o, z.Text)
+		if (zb0001Mask & 0x4) == 0 { // if not omitted
+			// string "c"
+			o = append(o, 0xa1, 0x63)
+			if z.Class == nil {
+				o = msgp.AppendNil(o)
+			} else {
+				o = msgp.AppendUint8(o, *z.Class)
+			}
+		}
+		if (zb0001Mask & 0x8) == 0 { // if not omitted
+			// string "d"
+			o = append(o, 0xa1, 0x64)
+			o = msgp.AppendArrayHeader(o, uint32(len(z.Details)))
+			for za0001 := range z.Details {
+				o = msgp.AppendString(o, z.Details[za0001])
+			}
+		}
+	}
 	return
 }
 
@@ -203,6 +237,42 @@ func (z *Error) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				err = msgp.WrapError(err, "Text")
 				return
 			}
+		case "c":
+			if msgp.IsNil(bts) {
+				bts, err = msgp.ReadNilBytes(bts)
+				if err != nil {
+					return
+				}
+				z.Class = nil
+			} else {
+				if z.Class == nil {
+					z.Class = new(uint8)
+				}
+				*z.Class, bts, err = msgp.ReadUint8Bytes(bts)
+				if err != nil {
+					err = msgp.WrapError(err, "Class")
+					return
+				}
+			}
+		case "d":
+			var zb0002 uint32
+			zb0002, bts, err = msgp.ReadArrayHeaderBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Details")
+				return
+			}
+			if cap(z.Details) >= int(zb0002) {
+				z.Details = (z.Details)[:zb0002]
+			} else {
+				z.Details = make([]string, zb0002)
+			}
+			for za0001 := range z.Details {
+				z.Details[za0001], bts, err = msgp.ReadStringBytes(bts)
+				if err != nil {
+					err = msgp.WrapError(err, "Details", za0001)
+					return
+				}
+			}
 		default:
 			bts, err = msgp.Skip(bts)
 			if err != nil {
@@ -216,8 +286,17 @@ func (z *Error) UnmarshalMsg(bts []byte) (o []byte, err error) {
 }
 
 // Msgsize returns an upper bound estimate of the number of bytes occupied by the serialized message
-func (z Error) Msgsize() (s int) {
-	s = 1 + 2 + msgp.IntSize + 2 + msgp.StringPrefixSize + len(z.Text)
+func (z *Error) Msgsize() (s int) {
+	s = 1 + 2 + msgp.IntSize + 2 + msgp.StringPrefixSize + len(z.Text) + 2
+	if z.Class == nil {
+		s += msgp.NilSize
+	} else {
+		s += msgp.Uint8Size
+	}
+	s += 2 + msgp.ArrayHeaderSize
+	for za0001 := range z.Details {
+		s += msgp.StringPrefixSize + len(z.Details[za0001])
+	}
 	return
 }
 
@@ -1139,13 +1218,11 @@ func (z *Outcome) MarshalMsg(b []byte) (o []byte, err error) {
 			if z.Err == nil {
 				o = msgp.AppendNil(o)
 			} else {
-				// map header, size 2
-				// string "o"
-				o = append(o, 0x82, 0xa1, 0x6f)
-				o = msgp.AppendInt(o, z.Err.Of)
-				// string "t"
-				o = append(o, 0xa1, 0x74)
-				o = msgp.AppendString(o, z.Err.Text)
+				o, err = z.Err.MarshalMsg(o)
+				if err != nil {
+					err = msgp.WrapError(err, "Err")
+					return
+				}
 			}
 		}
 		if (zb0001Mask & 0x4) == 0 { // if not omitted
@@ -1156,13 +1233,11 @@ func (z *Outcome) MarshalMsg(b []byte) (o []byte, err error) {
 				if z.Errs[za0001] == nil {
 					o = msgp.AppendNil(o)
 				} else {
-					// map header, size 2
-					// string "o"
-					o = append(o, 0x82, 0xa1, 0x6f)
-					o = msgp.AppendInt(o, z.Errs[za0001].Of)
-					// string "t"
-					o = append(o, 0xa1, 0x74)
-					o = msgp.AppendString(o, z.Errs[za0001].Text)
+					o, err = z.Errs[za0001].MarshalMsg(o)
+					if err != nil {
+						err = msgp.WrapError(err, "Errs", za0001)
+						return
+					}
 				}
 			}
 		}
@@ -1289,52 +1364,23 @@ func (z *Outcome) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				if z.Err == nil {
 					z.Err = new(Error)
 				}
-				var zb0002 uint32
-				zb0002, bts, err = msgp.ReadMapHeaderBytes(bts)
+				bts, err = z.Err.UnmarshalMsg(bts)
 				if err != nil {
 					err = msgp.WrapError(err, "Err")
 					return
 				}
-				for zb0002 > 0 {
-					zb0002--
-					field, bts, err = msgp.ReadMapKeyZC(bts)
-					if err != nil {
-						err = msgp.WrapError(err, "Err")
-						return
-					}
-					switch msgp.UnsafeString(field) {
-					case "o":
-						z.Err.Of, bts, err = msgp.ReadIntBytes(bts)
-						if err != nil {
-							err = msgp.WrapError(err, "Err", "Of")
-							return
-						}
-					case "t":
-						z.Err.Text, bts, err = msgp.ReadStringBytes(bts)
-						if err != nil {
-							err = msgp.WrapError(err, "Err", "Text")
-							return
-						}
-					default:
-						bts, err = msgp.Skip(bts)
-						if err != nil {
-							err = msgp.WrapError(err, "Err")
-							return
-						}
-					}
-				}
 			}
 		case "l":
-			var zb0003 uint32
-			zb0003, bts, err = msgp.ReadArrayHeaderBytes(bts)
+			var zb0002 uint32
+			zb0002, bts, err = msgp.ReadArrayHeaderBytes(bts)
 			if err != nil {
 				err = msgp.WrapError(err, "Errs")
 				return
 			}
-			if cap(z.Errs) >= int(zb0003) {
-				z.Errs = (z.Errs)[:zb0003]
+			if cap(z.Errs) >= int(zb0002) {
+				z.Errs = (z.Errs)[:zb0002]
 			} else {
-				z.Errs = make([]*Error, zb0003)
+				z.Errs = make([]*Error, zb0002)
 			}
 			for za0001 := range z.Errs {
 				if msgp.IsNil(bts) {
@@ -1347,53 +1393,24 @@ func (z *Outcome) UnmarshalMsg(bts []byte) (o []byte, err error) {
 					if z.Errs[za0001] == nil {
 						z.Errs[za0001] = new(Error)
 					}
-					var zb0004 uint32
-					zb0004, bts, err = msgp.ReadMapHeaderBytes(bts)
+					bts, err = z.Errs[za0001].UnmarshalMsg(bts)
 					if err != nil {
 						err = msgp.WrapError(err, "Errs", za0001)
 						return
 					}
-					for zb0004 > 0 {
-						zb0004--
-						field, bts, err = msgp.ReadMapKeyZC(bts)
-						if err != nil {
-							err = msgp.WrapError(err, "Errs", za0001)
-							return
-						}
-						switch msgp.UnsafeString(field) {
-						case "o":
-							z.Errs[za0001].Of, bts, err = msgp.ReadIntBytes(bts)
-							if err != nil {
-								err = msgp.WrapError(err, "Errs", za0001, "Of")
-								return
-							}
-						case "t":
-							z.Errs[za0001].Text, bts, err = msgp.ReadStringBytes(bts)
-							if err != nil {
-								err = msgp.WrapError(err, "Errs", za0001, "Text")
-								return
-							}
-						default:
-							bts, err = msgp.Skip(bts)
-							if err != nil {
-								err = msgp.WrapError(err, "Errs", za0001)
-								return
-							}
-						}
-					}
 				}
 			}
 		case "m":
-			var zb0005 uint32
-			zb0005, bts, err = msgp.ReadArrayHeaderBytes(bts)
+			var zb0003 uint32
+			zb0003, bts, err = msgp.ReadArrayHeaderBytes(bts)
 			if err != nil {
 				err = msgp.WrapError(err, "Received")
 				return
 			}
-			if cap(z.Received) >= int(zb0005) {
-				z.Received = (z.Received)[:zb0005]
+			if cap(z.Received) >= int(zb0003) {
+				z.Received = (z.Received)[:zb0003]
 			} else {
-				z.Received = make([]Received, zb0005)
+				z.Received = make([]Received, zb0003)
 			}
 			for za0002 := range z.Received {
 				bts, err = z.Received[za0002].UnmarshalMsg(bts)
@@ -1433,16 +1450,16 @@ func (z *Outcome) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				return
 			}
 		case "s":
-			var zb0006 uint32
-			zb0006, bts, err = msgp.ReadArrayHeaderBytes(bts)
+			var zb0004 uint32
+			zb0004, bts, err = msgp.ReadArrayHeaderBytes(bts)
 			if err != nil {
 				err = msgp.WrapError(err, "Sent")
 				return
 			}
-			if cap(z.Sent) >= int(zb0006) {
-				z.Sent = (z.Sent)[:zb0006]
+			if cap(z.Sent) >= int(zb0004) {
+				z.Sent = (z.Sent)[:zb0004]
 			} else {
-				z.Sent = make([]Sent, zb0006)
+				z.Sent = make([]Sent, zb0004)
 			}
 			for za0003 := range z.Sent {
 				bts, err = z.Sent[za0003].UnmarshalMsg(bts)
@@ -1511,14 +1528,14 @@ func (z *Outcome) Msgsize() (s int) {
 	if z.Err == nil {
 		s += msgp.NilSize
 	} else {
-		s += 1 + 2 + msgp.IntSize + 2 + msgp.StringPrefixSize + len(z.Err.Text)
+		s += z.Err.Msgsize()
 	}
 	s += 2 + msgp.ArrayHeaderSize
 	for za0001 := range z.Errs {
 		if z.Errs[za0001] == nil {
 			s += msgp.NilSize
 		} else {
-			s += 1 + 2 + msgp.IntSize + 2 + msgp.StringPrefixSize + len(z.Errs[za0001].Text)
+			s += z.Errs[za0001].Msgsize()
 		}
 	}
 	s += 2 + msgp.ArrayHeaderSize
@@ -2121,13 +2138,11 @@ func (z *Sent) MarshalMsg(b []byte) (o []byte, err error) {
 			if z.Err == nil {
 				o = msgp.AppendNil(o)
 			} else {
-				// map header, size 2
-				// string "o"
-				o = append(o, 0x82, 0xa1, 0x6f)
-				o = msgp.AppendInt(o, z.Err.Of)
-				// string "t"
-				o = append(o, 0xa1, 0x74)
-				o = msgp.AppendString(o, z.Err.Text)
+				o, err = z.Err.MarshalMsg(o)
+				if err != nil {
+					err = msgp.WrapError(err, "Err")
+					return
+				}
 			}
 		}
 		if (zb0001Mask & 0x8) == 0 { // if not omitted
@@ -2185,39 +2200,10 @@ func (z *Sent) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				if z.Err == nil {
 					z.Err = new(Error)
 				}
-				var zb0002 uint32
-				zb0002, bts, err = msgp.ReadMapHeaderBytes(bts)
+				bts, err = z.Err.UnmarshalMsg(bts)
 				if err != nil {
 					err = msgp.WrapError(err, "Err")
 					return
-				}
-				for zb0002 > 0 {
-					zb0002--
-					field, bts, err = msgp.ReadMapKeyZC(bts)
-					if err != nil {
-						err = msgp.WrapError(err, "Err")
-						return
-					}
-					switch msgp.UnsafeString(field) {
-					case "o":
-						z.Err.Of, bts, err = msgp.ReadIntBytes(bts)
-						if err != nil {
-							err = msgp.WrapError(err, "Err", "Of")
-							return
-						}
-					case "t":
-						z.Err.Text, bts, err = msgp.ReadStringBytes(bts)
-						if err != nil {
-							err = msgp.WrapError(err, "Err", "Text")
-							return
-						}
-					default:
-						bts, err = msgp.Skip(bts)
-						if err != nil {
-							err = msgp.WrapError(err, "Err")
-							return
-						}
-					}
 				}
 			}
 		case "p":
@@ -2250,7 +2236,7 @@ func (z *Sent) Msgsize() (s int) {
 	if z.Err == nil {
 		s += msgp.NilSize
 	} else {
-		s += 1 + 2 + msgp.IntSize + 2 + msgp.StringPrefixSize + len(z.Err.Text)
+		s += z.Err.Msgsize()
 	}
 	s += 2 + msgp.Int64Size + 2 + msgp.Int64Size
 	return
