@@ -26,7 +26,7 @@ func (o *Overview) readQuotaWarning(q *catalog.Queue, seen *consumer.Overview, a
 		return ""
 	}
 
-	readers := o.readersAmong(consumers)
+	readers := o.readersAmong(consumers, age == nil)
 	reading := slices.ContainsFunc(readers, func(r *catalog.Queue) bool { return r.Name == q.Name })
 	busiest := busiestPartition(seen.Partitions)
 	if !reading || len(readers) < 2 || busiest == nil {
@@ -46,8 +46,8 @@ func (o *Overview) readQuotaWarning(q *catalog.Queue, seen *consumer.Overview, a
 		"Before 26.3, YDB only stores that minimum if the topic has autopartitioning, so lower its up_utilization_percent to %d in YDB instead",
 		busiest.ID, written, len(readers), needed, readQuotaFactor*busiest.WriteLimit, api.AttrMinActivePartitions, splitPercent)
 	if slices.ContainsFunc(consumers, func(c topicConsumer) bool { return c.Entry != nil && c.Entry.FIFO }) {
-		warning += ". If the topic has no autopartitioning, drain its FIFO queues first, because their groups move to other partitions " +
-			"and lose their order. Resume the senders ten seconds after the change"
+		warning += ". If the topic has no autopartitioning, the gateway rejects a higher minimum, because FIFO groups would lose their order. " +
+			"In that case stop the senders, drain the topic's FIFO queues, add the partitions in YDB, and resume the senders ten seconds later"
 	}
 	return warning
 }
@@ -65,8 +65,9 @@ func lags(q *catalog.Queue, seen *consumer.Overview, age *float64) bool {
 
 // readersAmong returns the queues and SNS topics that are currently reading the topic. For a queue at another gateway,
 // it infers that from an open session of the queue's YDB consumer. A gateway keeps that session open for 30 s after
-// each commit.
-func (o *Overview) readersAmong(consumers []topicConsumer) (readers []*catalog.Queue) {
+// each commit. Queues that starve for reads have nothing to commit, so if countFailed suggests starvation, uncommitted
+// messages count in place of a session.
+func (o *Overview) readersAmong(consumers []topicConsumer, countFailed bool) (readers []*catalog.Queue) {
 	for i := range consumers {
 		c := &consumers[i]
 		if c.Entry == nil {
@@ -74,7 +75,8 @@ func (o *Overview) readersAmong(consumers []topicConsumer) (readers []*catalog.Q
 		}
 
 		ownedElsewhere := len(o.broker.OtherOwners(c.Entry)) > 0
-		if o.broker.IsOpen(c.Entry) || (ownedElsewhere && c.hasSession && !c.onlyFound) {
+		mayStarve := countFailed && c.uncommitted != nil && *c.uncommitted > 0
+		if o.broker.IsOpen(c.Entry) || (ownedElsewhere && (c.hasSession || mayStarve) && !c.onlyFound) {
 			readers = append(readers, c.Entry)
 		}
 	}

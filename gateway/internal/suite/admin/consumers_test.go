@@ -186,7 +186,7 @@ func TestReadQuotaWarning(t *testing.T) {
 				warnings := strings.Join(s.DescribeQueue(c.topic).Warnings, "\n")
 				for text, want := range map[string]bool{
 					"read quota": c.want, "the 4 queues": c.want, "with SNS": c.want, "add partitions": c.want, "lose their order": fifo,
-					"up_utilization_percent to 40": c.want,
+					"up_utilization_percent to 40": c.want, "add the partitions in YDB": fifo,
 				} {
 					if strings.Contains(warnings, text) != want {
 						t.Errorf("the warnings are %q; want %q in them: %t", warnings, text, want)
