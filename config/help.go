@@ -28,7 +28,9 @@ func helpGroups() []kong.Group {
 
 // isAction reports whether a flag triggers an action instead of holding a setting. Such a flag has
 // no variable: SQSGATE_VERSION is commonly set to an image tag.
-func isAction(flag *kong.Flag) bool { return flag.Name == "help" || flag.Name == "version" }
+func isAction(flag *kong.Flag) bool {
+	return flag.Name == "help" || flag.Name == "help-all" || flag.Name == "version"
+}
 
 // DescribeFlags returns copies of a command's flags for its help: sorted into titled groups, and
 // with their defaults and variables added to the help text. The parser's env tags cannot name the

@@ -68,6 +68,44 @@ func TestCheckAndHealthListOnlyTheirOwnFlags(t *testing.T) {
 	}
 }
 
+func TestHelpOfServeFitsTwoScreens(t *testing.T) {
+	t.Setenv("COLUMNS", "80")
+	const screenLines = 24
+
+	status, help := command(t, "serve", "--help")
+	if lines := strings.Count(help, "\n"); status != exitOK || lines > 2*screenLines || !strings.Contains(help, "--help-all") {
+		t.Errorf("status %d and %d lines, want two screens that name --help-all:\n%s", status, lines, help)
+	}
+	for _, name := range mainFlags("serve") {
+		if !listsFlag(help, name) {
+			t.Errorf("--help omits --%s", name)
+		}
+	}
+}
+
+func TestHelpAllListsEveryFlag(t *testing.T) {
+	t.Parallel()
+	for _, leaf := range newParser(&commandLine{}, config.NewResolver(nil)).Model.Leaves(true) {
+		if mainFlags(leaf.Path()) == nil {
+			continue
+		}
+
+		status, help := command(t, leaf.Path(), "--help-all", "--config", "missing.yaml")
+		if status != exitOK {
+			t.Errorf("%s --help-all ended with status %d:\n%s", leaf.Path(), status, help)
+		}
+		for _, flag := range leaf.Flags {
+			if !flag.Hidden && !listsFlag(help, flag.Name) {
+				t.Errorf("%s --help-all omits --%s", leaf.Path(), flag.Name)
+			}
+		}
+	}
+}
+
+func listsFlag(help, name string) bool {
+	return regexp.MustCompile(`(?m)^ {2,6}--(\[no-\])?` + name + `[= ]`).MatchString(help)
+}
+
 func TestAMissingCommandPrintsTheHelp(t *testing.T) {
 	t.Parallel()
 	for _, group := range []string{"", "keys", "messages", "store"} {

@@ -1,4 +1,4 @@
-# Settings of the sqsgate service. `sqsgate serve --help` lists them all. Check changes with:
+# Settings of the sqsgate service. `sqsgate serve --help-all` lists them all. Check changes with:
 #   sudo -u sqsgate sqsgate check --offline --config /etc/sqsgate/sqsgate.yaml
 
 # Require signatures before you listen on other interfaces.
