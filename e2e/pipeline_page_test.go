@@ -13,8 +13,8 @@ import (
 	"sqsgate/internal/testing/testcheck"
 )
 
-// TestTopicAPIWalkThrough follows docs/pipeline.md, up to the reader's own service. Only the addresses differ from the page.
-func TestTopicAPIWalkThrough(t *testing.T) {
+// TestPipelineWalkThrough follows docs/pipeline.md, up to the reader's own service. Only the addresses differ from the page.
+func TestPipelineWalkThrough(t *testing.T) {
 	t.Parallel()
 	boto3 := realClients[slices.IndexFunc(realClients, func(c realClient) bool { return c.name == "boto3" })]
 	boto3.skipUnlessInstalled(t)
@@ -34,6 +34,12 @@ func TestTopicAPIWalkThrough(t *testing.T) {
 	testcheck.Must(t, err)
 	section, _, _ := strings.Cut(string(page), "\n## Write your own service\n")
 
+	var worker string
+	saveWorker := func() {
+		text := strings.ReplaceAll(worker, manualAddress, user.server.addr.SQS)
+		testcheck.Must(t, os.WriteFile(filepath.Join(user.dir, "worker.py"), []byte(text), 0o600))
+	}
+
 	for _, match := range codeBlock.FindAllStringSubmatch(section, -1) {
 		block := pageBlock{language: match[1], text: match[2]}
 		if user.server != nil {
@@ -43,10 +49,11 @@ func TestTopicAPIWalkThrough(t *testing.T) {
 		switch {
 		case block.language == "go": // A test in package docs checks that the example has this code.
 		case block.language == "python":
-			worker := strings.ReplaceAll(block.text, manualAddress, user.server.addr.SQS)
-			testcheck.Must(t, os.WriteFile(filepath.Join(user.dir, "worker.py"), []byte(worker), 0o600))
+			worker = block.text
+			saveWorker()
 		case strings.Contains(block.text, "sqsgate serve"):
 			user.serve("env " + strings.TrimSpace(block.text))
+			saveWorker() // The server has a new port.
 		case block.isSetup():
 			export, commands, _ := strings.Cut(block.text, "\n")
 			user.prelude += export + "\n"
