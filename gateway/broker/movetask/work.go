@@ -21,10 +21,10 @@ const (
 // worker runs one task. Its fields belong to the goroutine of work.
 type worker struct {
 	*Runner
-	log         *slog.Logger
-	task        catalog.Task
-	interrupt   <-chan struct{}
-	rounds      Rounds
+	log       *slog.Logger
+	task      catalog.Task
+	interrupt <-chan struct{}
+	rounds    Rounds
 
 	moved     movedCount
 	cursor    string // where a replay continues after the last batch

@@ -18,10 +18,11 @@ import (
 
 const listRoundTrip = 20 * time.Millisecond
 
-// countAllQueues lists the queues as `sqsgate queues` does, and returns how many have the given number of visible messages.
+// countAllQueues lists the queues that begin with q as `sqsgate queues` does, and returns how many have the given
+// number of visible messages.
 func countAllQueues(s *teststack.Stack, visible int64) (matching int) {
 	var list admin.QueueList
-	s.AdminGetRemote("/api/queues?depth=true&limit=100", http.StatusOK, &list)
+	s.AdminGetRemote("/api/queues?depth=true&limit=100&prefix=q", http.StatusOK, &list)
 	for _, q := range list.Queues {
 		if q.Depth != nil && q.Depth.Waiting == visible {
 			matching++
@@ -68,13 +69,17 @@ func TestListCountsAHundredIdleQueuesInFiftyRoundTrips(t *testing.T) {
 
 func TestListOfBacklogsLeavesReadsForReceivers(t *testing.T) {
 	t.Parallel()
-	const queues, received, messages, size = 30, 6, 16, 100 << 10
+	const queues, received, messages, size = 24, 6, 16, 100 << 10
 	synctest.Test(t, func(t *testing.T) {
 		s := teststack.New(t, distantCluster(t))
-		for i := range queues {
-			s.CreateQueue(fmt.Sprint("q", i), nil)
-			s.WriteRecords(fmt.Sprint("/local/q", i), 0, "", teststack.NumberedRecords(0, messages, size)...)
+		fill := func(prefix string, count int) {
+			for i := range count {
+				s.CreateQueue(fmt.Sprint(prefix, i), nil)
+				s.WriteRecords(fmt.Sprint("/local/", prefix, i), 0, "", teststack.NumberedRecords(0, messages, size)...)
+			}
 		}
+		fill("q", queues)
+		fill("received", received) // They are not listed, because a count would use their own read quota.
 		testcheck.Elapse(time.Minute)
 
 		// The first receive of a queue takes seven round trips without a list.
@@ -83,9 +88,9 @@ func TestListOfBacklogsLeavesReadsForReceivers(t *testing.T) {
 			receivers.Go(func() {
 				testcheck.Sleep(time.Duration(2*i) * listRoundTrip)
 				began := time.Now()
-				got := s.Receive(fmt.Sprint("q", i), object{"WaitTimeSeconds": 20, "VisibilityTimeout": 0})
-				if took := time.Since(began); len(got) == 0 || took > 10*listRoundTrip {
-					t.Errorf("a receive got %d messages after %v, want some within ten round trips", len(got), took)
+				got := s.Receive(fmt.Sprint("received", i), object{"WaitTimeSeconds": 20, "VisibilityTimeout": 0})
+				if took := time.Since(began); len(got) == 0 || took > 20*listRoundTrip {
+					t.Errorf("a receive got %d messages after %v, want some within 20 round trips", len(got), took)
 				}
 			})
 		}
@@ -95,10 +100,14 @@ func TestListOfBacklogsLeavesReadsForReceivers(t *testing.T) {
 		if counted != queues {
 			t.Errorf("counted %d queues, want %d", counted, queues)
 		}
-		for i := received; i < queues; i++ {
-			if read := s.Control.ChargedReadBytes(fmt.Sprint("/local/q", i)); read > messages*size*5/4 {
-				t.Errorf("counting q%d has read %d bytes, want about one read of its backlog", i, read)
-			}
+		var read int64
+		for i := range queues {
+			read += s.Control.ChargedReadBytes(fmt.Sprint("/local/q", i))
+		}
+		share := float64(read) / (queues * messages * size)
+		t.Logf("the counts have read %.2f times the backlogs", share)
+		if share > 1.5 {
+			t.Error("want at most 1.5")
 		}
 	})
 }

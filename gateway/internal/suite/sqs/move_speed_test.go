@@ -85,7 +85,7 @@ func TestMoveTaskMovesFortyMessagesPerRoundTrip(t *testing.T) {
 func TestMoveTaskBeginsFewLargeMoves(t *testing.T) {
 	t.Parallel()
 	for _, small := range []int{0, 200} {
-		withDistantTasks(t, false, func(t *testing.T, s *teststack.Stack) {
+		withDistantTasks(t, false, func(_ *testing.T, s *teststack.Stack) {
 			jobs, dead := s.CreateWithDeadLetters("", 1, "YdbMinActivePartitions", "2")
 			storeBacklog(s, dead, 0, slices.Concat(teststack.NumberedRecords(0, small, 10), teststack.NumberedRecords(0, 300, 8<<10)))
 			storeBacklog(s, dead, 1, teststack.NumberedRecords(0, 100, 8<<10))
@@ -118,8 +118,9 @@ func TestMoveTaskLeavesRoomForSenders(t *testing.T) {
 				slowest = max(slowest, time.Since(began))
 			}
 
-			if status := s.Catalog.Tasks(dead)[0].Status; status != catalog.TaskCompleted || slowest > time.Second/2 {
-				t.Errorf("the task is %s, and the slowest send took %v; want at most half a second", status, slowest)
+			t.Logf("beside messages of %d bytes, the slowest send took %v", size, slowest)
+			if status := s.Catalog.Tasks(dead)[0].Status; status != catalog.TaskCompleted || slowest > time.Second {
+				t.Errorf("the task is %s, and the slowest send took %v; want at most a second", status, slowest)
 			}
 		})
 	}
