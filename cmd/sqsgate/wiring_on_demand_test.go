@@ -27,7 +27,7 @@ func TestSettingsReachTheComponentsOfQueuesAndTopics(t *testing.T) {
 		queueARN = "arn:aws:sqs:eu-west-1:111111111111:orders"
 
 		fanOut       = "server.broker.Topics.fanOuts.*"
-		subscription = fanOut + ".listed.entries.*"
+		subscription = fanOut + ".roster.entries.*"
 		queue        = "consumer.topics./shop/team/orders.*"
 		partition    = queue + ".assignment.owners.*.env"
 	)
