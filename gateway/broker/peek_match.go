@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"bytes"
 	"encoding/base64"
 	"net/url"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/broker/forward"
 	"sqsgate/gateway/sns/filter"
+	"sqsgate/internal/human"
 )
 
 // matcher checks the contents of messages against a selection.
@@ -48,7 +48,8 @@ func (s *matcher) Match(at consumer.Position, r codec.Record) (ok bool, cost int
 		return true, 0
 	}
 	body, _, cost := plainBody(s.decoder, &m)
-	return bytes.Contains(body, s.contains) && s.policy.Selects(body), cost
+	_, found := human.Find(body, s.contains)
+	return found && s.policy.Selects(body), cost
 }
 
 func (s *matcher) matchesAttributes(regular []codec.Attribute, headers codec.Headers) bool {
@@ -58,7 +59,10 @@ func (s *matcher) matchesAttributes(regular []codec.Attribute, headers codec.Hea
 
 	_, searched := headers.Merge(regular)
 	for name, values := range s.attributes {
-		matches := func(a codec.Attribute) bool { return a.Name == name && slices.Contains(values, shownValue(a)) }
+		matches := func(a codec.Attribute) bool {
+			named := name == a.Name || name == a.Name+":"+a.DataType
+			return named && slices.Contains(values, shownValue(a))
+		}
 		if !slices.ContainsFunc(searched, matches) {
 			return false
 		}
