@@ -52,7 +52,7 @@ func (a *queueAPI) previewReplay(ctx context.Context, r *http.Request, name stri
 		}
 		page.Warnings = append(page.Warnings, others...)
 
-		repeats, err := RepeatWarnings(ctx, a.queues, name, &request.MessageQuery)
+		repeats, err := RepeatWarnings(ctx, a.queues, name, request.MessageQuery, page)
 		if err != nil {
 			return nil, err
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -93,7 +94,7 @@ func (p *Preview) Add(page *MessageList) error {
 			continue
 		}
 		affected = append(affected, m.Position())
-		p.count(m, page.Lifetime)
+		p.count(m, page)
 	}
 
 	switch len(affected) {
@@ -110,9 +111,9 @@ func (p *Preview) Add(page *MessageList) error {
 	return nil
 }
 
-func (p *Preview) count(m *operator.Message, lifetime int64) {
+func (p *Preview) count(m *operator.Message, page *MessageList) {
 	p.Origins.Add(m)
-	if m.DeadLetterSource == "" {
+	if m.DeadLetterSource == "" || (p.action.Moves && slices.Contains(page.InvalidSources, m.DeadLetterSource)) {
 		p.Sourceless++
 	}
 	if policy := p.queue.DeadLetter; policy.TargetExists && m.ReceiveCount >= policy.MaxReceiveCount {
@@ -120,8 +121,8 @@ func (p *Preview) count(m *operator.Message, lifetime int64) {
 	}
 
 	until := max(m.Arrived, p.Restored) + p.Retention
-	if lifetime > 0 {
-		until = min(until, max(m.Sent, p.Restored)+lifetime)
+	if page.Lifetime > 0 {
+		until = min(until, max(m.Sent, p.Restored)+page.Lifetime)
 	}
 	switch {
 	case m.Arrived < p.ReplayableSince:
@@ -147,20 +148,25 @@ func (p *Preview) Consequences(format func(int64) string) (sentences []string) {
 	}
 
 	release := p.action.Name == operator.Release
-	add(p.Skipped > 0 && !release, "Skipping %d of the %d messages: in flight.", p.Skipped, p.Count)
-	add(p.Skipped > 0 && release, "Skipping %d of the %d messages: no visibility timeout or delay to end.", p.Skipped, p.Count)
+	add(p.Skipped > 0 && !release, "Skipping %s: in flight.", operator.Share(p.Skipped, p.Count))
+	add(p.Skipped > 0 && release, "Skipping %s: no visibility timeout or delay to end.", operator.Share(p.Skipped, p.Count))
 	add(p.IsUpperBound(), "A message stays if it is in flight, or behind a message of its group that is in flight or skipped. "+
-		"In flight now: %d of the %d messages.", p.InFlight, p.Count)
-	add(p.action.Moves && p.Sourceless > 0, "Unless you choose a destination, %d of the %d messages will be skipped: %s.", p.Sourceless, p.Count, SkipNoSource)
+		"In flight now: %s.", operator.Share(p.InFlight, p.Count))
+	add(p.action.Moves && p.Sourceless > 0, "Unless you choose a destination, %s will be skipped: %s.", operator.Share(p.Sourceless, p.Count), SkipNoSource)
 	add(p.action.Destructive && p.Affected() > 0, "%s", p.replayWarning(format))
 
-	exhausted := strconv.FormatInt(p.Exhausted, 10)
-	if p.Sourceless < p.Affected() { // The receive count of a dead letter includes the receives in its source queue.
+	exhausted := operator.Share(p.Exhausted, p.Count) + " will become dead letters"
+	uncertain := p.Sourceless < p.Affected() // The receive count of a dead letter includes the receives in its source queue.
+	switch {
+	case p.Count == 1 && uncertain:
+		exhausted = "The message may become a dead letter"
+	case p.Count == 1:
+		exhausted = "The message will become a dead letter"
+	case uncertain:
 		exhausted = "Up to " + exhausted
 	}
 	policy := p.queue.DeadLetter
-	add(release && p.Exhausted > 0, "%s of the %d messages will become dead letters in %s at the next receive, because maxReceiveCount is %d.",
-		exhausted, p.Count, policy.Target, policy.MaxReceiveCount)
+	add(release && p.Exhausted > 0, "%s in %s at the next receive, because maxReceiveCount is %d.", exhausted, policy.Target, policy.MaxReceiveCount)
 	return sentences
 }
 

@@ -66,7 +66,7 @@ func (c *Console) confirmReplayView(ctx context.Context, r *http.Request, p *pag
 		return nil
 	}
 	shown.Copies = c.warnOfCopies(ctx, r, operator.Copies{To: p.Chosen("replay", "to"), Replay: true, Since: query.Since})
-	repeats, err := admin.RepeatWarnings(ctx, c.opts.Gateway, p.Queue.Name, &query)
+	repeats, err := admin.RepeatWarnings(ctx, c.opts.Gateway, p.Queue.Name, query, shown.Preview)
 	shown.Preview.Warnings = append(shown.Preview.Warnings, repeats...)
 	return err
 }

@@ -1,6 +1,9 @@
 package operator
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // The states of a message.
 const (
@@ -120,4 +123,15 @@ type Body struct {
 	// LastError explains why the body is shown and searched as stored: it is corrupt, has an unknown codec, or decompresses
 	// beyond 8 MiB.
 	LastError string `json:"trouble"`
+}
+
+// Share names n of total messages, for the middle of a sentence.
+func Share(n, total int64) string {
+	switch {
+	case total != 1:
+		return fmt.Sprintf("%d of the %d messages", n, total)
+	case n == 0:
+		return "no message"
+	}
+	return "the only message"
 }

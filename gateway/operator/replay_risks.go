@@ -44,13 +44,13 @@ func (r *ReplayRisks) Warnings(plan *ReplayPlan, rate int) []string {
 			warnings = append(warnings, fmt.Sprintf(format, args...))
 		}
 	}
-	warn(r.Expiring > 0, "The retention period has ended, or ends within a minute, for %d of the %d messages. "+
-		"The replay fails if they are removed before it reaches them. First raise the queue's YdbTopicRetentionSeconds or MessageRetentionPeriod, whichever ends sooner.", r.Expiring, plan.Count)
+	warn(r.Expiring > 0, "The retention period has ended, or ends within a minute, for %s. "+
+		"The replay fails if they are removed before it reaches them. First raise the queue's YdbTopicRetentionSeconds or MessageRetentionPeriod, whichever ends sooner.", Share(r.Expiring, plan.Count))
 	warn(r.overtaken(rate), "Retention will overtake the replay unless it sends at least %d messages per second. "+
 		"Raise the rate, or the queue's YdbTopicRetentionSeconds or MessageRetentionPeriod, whichever ends sooner.", r.MinRate)
-	warn(r.MaybeMoved > 0, "For %d of the %d messages, the queue no longer knows whether they were deleted or moved to another queue. "+
-		"They are sent in either case, so dead letters can be among them.", r.MaybeMoved, plan.Count)
-	warn(r.Copies > 0, "An earlier replay wrote %d of the %d messages, and these copies are sent again too. "+
-		"To leave them out, end the selection before that replay began.", r.Copies, plan.Count)
+	warn(r.MaybeMoved > 0, "For %s, the queue no longer knows whether they were deleted or moved to another queue. "+
+		"They are sent in either case, so dead letters can be among them.", Share(r.MaybeMoved, plan.Count))
+	warn(r.Copies > 0, "An earlier replay wrote %s, and these copies are sent again too. "+
+		"To leave them out, end the selection before that replay began.", Share(r.Copies, plan.Count))
 	return warnings
 }

@@ -61,7 +61,22 @@ func (o *Overview) Messages(ctx context.Context, name string, query admin.Messag
 	for i := range page.Entries {
 		list.Messages = append(list.Messages, page.Entries[i].Message)
 	}
+	list.InvalidSources = o.invalidSources(q, list.Messages)
 	return list, nil
+}
+
+// invalidSources returns the source queues of dead letters to which a redrive from q cannot return them.
+func (o *Overview) invalidSources(q *broker.Queue, messages []operator.Message) []string {
+	invalid := []string{}
+	checked := map[string]bool{"": true}
+	for i := range messages {
+		source := messages[i].DeadLetterSource
+		if !checked[source] && o.checkRedrive(q, source) != nil {
+			invalid = append(invalid, source)
+		}
+		checked[source] = true
+	}
+	return invalid
 }
 
 // lifetimeOf returns the time from a message's SentTimestamp to its expiry, in milliseconds.

@@ -239,7 +239,7 @@ func (c *editCommand) ask(ctx context.Context, streams Streams, preview *admin.P
 	}
 
 	count := messageCount(int(preview.Affected()))
-	if preview.IsUpperBound() {
+	if preview.IsUpperBound() && preview.Affected() > 1 {
 		count = "up to " + count
 	}
 	question := action.Verb() + " " + count
