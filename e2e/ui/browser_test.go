@@ -12,10 +12,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 )
 
@@ -30,6 +32,10 @@ type browser struct {
 	t    *testing.T
 	ctx  context.Context
 	base string
+
+	// The browser asks before it leaves unsaved input. It leaves unless stays is set.
+	questions atomic.Int64
+	stays     atomic.Bool
 
 	mu      sync.Mutex
 	allowed []string // parts of the console errors that the test causes
@@ -71,6 +77,17 @@ func newBrowser(t *testing.T, base string, more ...chromedp.ExecAllocatorOption)
 			}
 		}
 	})
+	dialogs := chromedp.Events(ctx, page.JavascriptDialogOpening)
+	watching.Go(func() {
+		for _, err := range dialogs {
+			if err != nil {
+				return
+			}
+			answer := page.HandleJavaScriptDialogParams{Accept: !b.stays.Load()}
+			b.questions.Add(1)
+			_, _ = chromedp.Call(ctx, page.HandleJavaScriptDialog, answer) // After a failure, the test's next step fails.
+		}
+	})
 	b.emulate(1280, "light")
 	return b
 }
@@ -99,20 +116,22 @@ func run[T any](b *browser, action chromedp.Action[T]) T {
 	return out
 }
 
-// navigate runs a step that loads a page with the given HTTP status.
+// navigate runs a step that loads a page with the given HTTP status. The page comes from a navigation, or from a form
+// that a script posts.
 func (b *browser) navigate(status int64, step chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
 	if status >= 400 {
 		b.allow(fmt.Sprintf("the server responded with a status of %d", status))
 	}
-	ctx, cancel := context.WithTimeout(b.ctx, patience)
-	defer cancel()
-	response, err := chromedp.RunResponse(ctx, step)
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	if response.Status != status {
-		b.t.Fatalf("%s has status %d, want %d: %s", response.URL, response.Status, status, b.text("main"))
+	b.script(`window.earlierBody = document.body; performance.clearResourceTimings()`)
+	run(b, step)
+	b.await(`document.body !== window.earlierBody && document.readyState === "complete"`)
+
+	got := b.script(`return (window.earlierBody
+		? performance.getEntriesByType("resource").find((e) => e.initiatorType === "fetch" && !e.name.endsWith("/session"))
+		: performance.getEntriesByType("navigation")[0]).responseStatus`)
+	if got != fmt.Sprint(status) {
+		b.t.Fatalf("%s has status %s, want %d: %s", b.script(`return location`), got, status, b.text("main"))
 	}
 }
 

@@ -76,7 +76,8 @@ func TestFormIsSentDespiteALiveUpdateAndAnOlderGateway(t *testing.T) {
 	b := s.browse()
 	b.open(200, "/ui/queues/q")
 	b.fill("#tags .inline", "key", "team", "value", "shop")
-	b.script(`window.fetch = async () => { document.querySelector("#tags .inline")?.remove(); return new Response("", {status: 404}); }`)
+	b.script(`const real = fetch;
+		window.fetch = async () => { window.fetch = real; document.querySelector("#tags .inline").remove(); return new Response("", {status: 404}); }`)
 	b.follow(200, "#tags .inline button")
 	s.expect("ListQueueTags", object{"QueueUrl": "q"}, `"team":"shop"`)
 }

@@ -12,6 +12,10 @@
     if (box.width > 0 && box.right > limit + 1) faults.push("overflow: " + describe(e));
   }
 
+  for (const e of all("button, .button, nav a, select, summary").filter((e) => width < 500 && e.checkVisibility())) {
+    if (e.getBoundingClientRect().height < 43.5) faults.push("too low for a finger: " + describe(e));
+  }
+
   const labeled = (e) => e.getAttribute("aria-label")?.trim() || document.getElementById(e.getAttribute("aria-labelledby"))?.textContent.trim();
   for (const e of all("input:not([type=hidden]), select, textarea, progress, dialog, nav, [role=img]")) {
     if (!labeled(e) && ![...e.labels ?? []].some((label) => label.textContent.trim())) faults.push("no label: " + describe(e));

@@ -92,6 +92,8 @@ func TestOneDeadLetterAmongMany(t *testing.T) {
 	// A selection is exported, deleted and replayed.
 	b.search("contains", "", "filter", `{"customer": ["c-7"]}`)
 	b.await(`document.querySelectorAll(".message").length === 20 && !document.getElementById("more")`)
+	b.follow(200, ".bar [href*='/export?']")
+	b.see("#count", "The selection has 20 messages.")
 	export, err := http.NewRequest(http.MethodGet, b.link("[href*='.jsonl']"), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -99,6 +101,8 @@ func TestOneDeadLetterAmongMany(t *testing.T) {
 	if lines := s.do(export); strings.Count(lines, "\n") != 20 || strings.Count(lines, `\"c-7\"`) != 20 {
 		t.Errorf("the export has %d lines: %.300s", strings.Count(lines, "\n"), lines)
 	}
+	b.follow(200, "#change .buttons :last-child")
+	b.see("#matched", "20 messages matched.")
 	b.follow(200, ".bar [href*='/delete?']")
 	b.see("#change", "The selection has 20 messages. The first 5 are shown.")
 	b.inspect("confirm")

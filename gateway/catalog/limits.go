@@ -158,3 +158,6 @@ func (c *Catalog) SetLimits(l Limits) {
 	l = l.withDefaults()
 	c.quota.limits.Store(&l)
 }
+
+// Limits returns the current limits, with their defaults filled in.
+func (c *Catalog) Limits() Limits { return *c.quota.limits.Load() }

@@ -63,7 +63,11 @@ func (c *Console) sendMessage(r *http.Request, form input) (string, error) {
 }
 
 func (c *Console) purgeQueue(r *http.Request, form input) (string, error) {
-	return queuePath(queueName(r)), c.callConfirmed(r, form, "PurgeQueue")
+	next := queuePath(queueName(r))
+	if form.Has("drafts") { // Another page would lose them.
+		next = ""
+	}
+	return next, c.callConfirmed(r, form, "PurgeQueue")
 }
 
 func (c *Console) deleteQueue(r *http.Request, form input) (string, error) {

@@ -15,7 +15,9 @@ const (
 	// fieldExpire is the checkbox that confirms a MessageRetentionPeriod at which messages expire. Its value is that
 	// period, which an action puts into fieldExpiring to show the checkbox.
 	fieldExpire, fieldExpiring = "expire", "expiring"
-	// expiryCountTime limits the count of those messages.
+	// fieldRaise and fieldRaising do the same for a minimum of partitions that raises the maximum.
+	fieldRaise, fieldRaising = "raise", "raising"
+	// expiryCountTime limits the count of the messages that would expire.
 	expiryCountTime = 3 * time.Second
 )
 
@@ -32,8 +34,6 @@ func (c *Console) setAttributes(r *http.Request, form input) (string, error) {
 		for _, a := range group.Attributes {
 			switch stored := a.storedIn(q); {
 			case !form.edited(a.Name, stored): // The two parts of a RedrivePolicy are set together, so both must be current.
-				form.Set(a.Name, stored)
-				form.Set(wasPrefix+a.Name, stored)
 			case a.Name == fieldDeadLetterQueue, a.Name == fieldMaxReceiveCount:
 				redrive = true
 			case a.Name == api.AttrKmsReuse && form.text(a.Name)+form.text(api.AttrKmsKey) == "": // It is hidden with its key.
@@ -44,7 +44,7 @@ func (c *Console) setAttributes(r *http.Request, form input) (string, error) {
 				_, err := api.CheckQueueAttributes(map[string]string{a.Name: set[a.Name]}, nil, q.FIFO)
 				form.check(a.Name, err)
 			default:
-				set[a.Name] = form.attribute(a.Name)
+				set[a.Name] = c.attribute(form, a.Name, q.Attributes)
 			}
 		}
 	}
@@ -61,6 +61,7 @@ func (c *Console) setAttributes(r *http.Request, form input) (string, error) {
 	if period := set[api.AttrRetention]; period != "" && form.problems[api.AttrRetention] == "" {
 		c.confirmExpiry(r, form, q, period)
 	}
+	confirmMinimum(form, q, set)
 
 	if err := form.err(); err != nil {
 		return "", err
@@ -68,7 +69,32 @@ func (c *Console) setAttributes(r *http.Request, form input) (string, error) {
 	if len(set) == 0 {
 		return "", invalid("No attribute was changed.")
 	}
+	notePolicy(form, api.Service, set[api.AttrPolicy])
 	return "", c.call(r, "SetQueueAttributes", map[string]any{"Attributes": set})
+}
+
+// attribute returns the value of a field that is named after a queue attribute. stored is nil for a new queue.
+func (c *Console) attribute(form input, name string, stored map[string]string) string {
+	lowest, highest, isNumber := api.QueueIntRange(name)
+	if !isNumber {
+		return form.text(name)
+	}
+	limit := int64(c.opts.Catalog.Limits().PartitionsPerQueue)
+	if limit > 0 && (name == api.AttrMinActivePartitions || name == api.AttrMaxActivePartitions) {
+		highest = min(highest, max(limit, api.QueueInt(stored, name))) // A queue may be older than the limit.
+	}
+	return strconv.FormatInt(form.number(name, lowest, highest), 10)
+}
+
+// confirmMinimum rejects a minimum of partitions that would raise the maximum too, until the user confirms it.
+func confirmMinimum(form input, q *admin.Queue, set map[string]string) {
+	const field = api.AttrMinActivePartitions
+	maximum := api.QueueInt(q.Attributes, api.AttrMaxActivePartitions)
+	raises := maximum > 0 && api.QueueInt(set, field) > maximum && set[api.AttrMaxActivePartitions] == ""
+	if raises && form.problems[field] == "" && form.Get(fieldRaise) != set[field] {
+		form.reject(field, "This exceeds the maximum of %s. Partitions never merge, so more partitions cannot be undone.", formatCount(maximum))
+		form.Set(fieldRaising, set[field])
+	}
 }
 
 // redrivePolicy returns the RedrivePolicy that a form describes, or "" for none.

@@ -49,20 +49,26 @@ func showBody(b *operator.Body, match string) shownBody {
 		asText := bodyForm{"Text", human.Lines(string(dumped)), asHex.Bytes}
 		return shownBody{Preview: preview, Match: human.Lines(match), Forms: []bodyForm{asHex, asText}}
 	}
+	_, found := human.Find(raw, []byte(match))
+	previewed, _ := human.Find([]byte(previewedText(b.Text, match)), []byte(match))
+	if match == "" {
+		previewed = human.ReadableJSON(previewed)
+	}
 	shown := shownBody{
-		Preview:      human.Line(compact(fmt.Sprintf("%.*s", previewRunes, fromMatch(previewedText(b.Text, match), match)))),
+		Preview:      human.Line(compact(fmt.Sprintf("%.*s", previewRunes, fromMatch(string(previewed), match)))),
 		PreviewMatch: human.Line(compact(fmt.Sprintf("%.*s", previewRunes-contextBytes-1, match))),
 		Match:        human.Lines(match),
-		MatchIsCut:   b.Truncated && !strings.Contains(b.Text, match),
+		MatchIsCut:   b.Truncated && !found,
 		Forms:        []bodyForm{{"Text", human.Lines(b.Text), int64(len(raw))}, asHex},
 	}
 	var indented bytes.Buffer
 	if !b.Truncated && worthIndenting(raw) && json.Indent(&indented, raw, "", "  ") == nil {
+		readable := string(human.ReadableJSON(indented.Bytes()))
 		at := 0
-		if !strings.Contains(indented.String(), match) { // Indentation has split the match.
+		if !strings.Contains(readable, match) && strings.Contains(b.Text, match) { // Formatting has changed the match.
 			at = 1
 		}
-		shown.Forms = slices.Insert(shown.Forms, at, bodyForm{"JSON", human.Lines(indented.String()), int64(len(raw))})
+		shown.Forms = slices.Insert(shown.Forms, at, bodyForm{"JSON", human.Lines(readable), int64(len(raw))})
 	}
 	return shown
 }

@@ -16,7 +16,9 @@ const (
 	fieldProgress      = "tally"
 	fieldPositions     = "positions" // tokens of the remaining message positions, separated by spaces
 	fieldSkippedGroups = "skipped_groups"
-	fieldRepeated      = "repeated" // messages that a failed batch had already changed
+	fieldRepeated      = "repeated"    // messages that a failed batch had already changed
+	fieldInterrupted   = "interrupted" // forms.js has got no response to a request
+	fieldStop          = "stop"
 )
 
 // errUnfinished is returned by an action that needs another request to finish. The page posts its form again.
@@ -38,6 +40,15 @@ func buttonActions() []operator.Action {
 // changeMessages applies a bulk action, such as delete, to the messages that the user has confirmed. If that takes more
 // than one HTTP request, it saves its progress in the form and returns errUnfinished.
 func (c *Console) changeMessages(r *http.Request, form input) (string, error) {
+	done, continued := parseProgress(form.Get(fieldProgress))
+	done.interrupted = done.interrupted || form.Has(fieldInterrupted)
+	if continued {
+		form.Set(fieldProgress, done.String())
+	}
+	if form.Has(fieldStop) {
+		return backLink(r), nil
+	}
+
 	query, err := c.parseQuery(r)
 	if err != nil {
 		return "", err
@@ -53,7 +64,6 @@ func (c *Console) changeMessages(r *http.Request, form input) (string, error) {
 	}
 
 	query.PageToken = form.Get("after")
-	done, continued := parseProgress(form.Get(fieldProgress))
 	change := &admin.Change{
 		Walk:          admin.Walk{Query: query},
 		Action:        action.Name,
@@ -85,8 +95,8 @@ func (c *Console) changeMessages(r *http.Request, form input) (string, error) {
 		}
 		// If the action fails before it changes anything, the confirmation is shown again, so that the user can
 		// choose another destination.
-		if err == nil || change.Tally.Changed > 0 {
-			saveProgress(form, action, change)
+		if err == nil || change.Tally.Changed > 0 || done.interrupted {
+			saveProgress(form, changeProgress{action, change.Tally, done.interrupted}, change)
 		}
 
 		if err != nil {
@@ -99,8 +109,8 @@ func (c *Console) changeMessages(r *http.Request, form input) (string, error) {
 	return backLink(r), nil
 }
 
-func saveProgress(form input, action operator.Action, change *admin.Change) {
-	form.Set(fieldProgress, changeProgress{action, change.Tally}.String())
+func saveProgress(form input, done changeProgress, change *admin.Change) {
+	form.Set(fieldProgress, done.String())
 	form.Set(fieldPositions, strings.Join(change.Positions, " "))
 	form.Set(fieldSkippedGroups, change.SkippedGroups)
 	form.Set("after", change.Query.PageToken)

@@ -13,10 +13,16 @@ import (
 type changeProgress struct {
 	action operator.Action
 	admin.Tally
+	// interrupted means that a response was lost. Its changes are missing, or count as Unchanged once they are repeated.
+	interrupted bool
 }
 
 func (t changeProgress) String() string {
-	return fmt.Sprint(t.action.Name, " ", t.Changed, t.InFlight, t.NoSource, t.Blocked, t.Unchanged)
+	text := fmt.Sprint(t.action.Name, " ", t.Changed, t.InFlight, t.NoSource, t.Blocked, t.Unchanged)
+	if t.interrupted {
+		text += " " + fieldInterrupted
+	}
+	return text
 }
 
 func parseProgress(text string) (t changeProgress, ok bool) {
@@ -24,6 +30,7 @@ func parseProgress(text string) (t changeProgress, ok bool) {
 	if _, err := fmt.Sscan(text, &name, &t.Changed, &t.InFlight, &t.NoSource, &t.Blocked, &t.Unchanged); err != nil {
 		return changeProgress{}, false
 	}
+	t.interrupted = strings.HasSuffix(text, fieldInterrupted)
 	t.action, ok = operator.Find(name)
 	return t, ok
 }
@@ -31,6 +38,13 @@ func parseProgress(text string) (t changeProgress, ok bool) {
 // Summary returns the progress in sentences.
 func (t changeProgress) Summary() string {
 	sentences := []string{t.action.PastTense + " " + formatMessages(t.Changed) + "."}
+	if t.interrupted {
+		sentences[0] = t.action.PastTense + " at least " + formatMessages(t.Changed) + "."
+	}
+	if t.interrupted && t.Unchanged > 0 {
+		sentences = append(sentences, "An interrupted request, or somebody else, had already changed "+formatCount(t.Unchanged)+" more.")
+		t.Unchanged = 0
+	}
 	for _, skip := range t.Skips(t.action) {
 		sentences = append(sentences, "Skipped "+formatMessages(skip.Count)+": "+skip.Reason+".")
 		if skip.Reason == admin.SkipNoSource {
@@ -38,4 +52,12 @@ func (t changeProgress) Summary() string {
 		}
 	}
 	return strings.Join(sentences, " ")
+}
+
+// Progress summarizes the unfinished bulk action of the posted form, or returns "".
+func (p *page) Progress() string {
+	if done, begun := parseProgress(p.form.Get(fieldProgress)); begun {
+		return done.Summary()
+	}
+	return ""
 }

@@ -39,7 +39,6 @@ type confirmation struct {
 	Warnings     []string
 	Destinations destinations
 	Copies       copyWarnings
-	Progress     changeProgress
 }
 
 // isSingle reports whether a query identifies a single message, so that the search can stop at the first match.
@@ -80,8 +79,7 @@ func (c *Console) confirmView(ctx context.Context, r *http.Request, p *page) err
 	}
 	shown := &confirmation{Action: action, Back: backLink(r), Shown: sampleSize, Preview: admin.NewPreview(action, p.Queue)}
 	p.Data = shown
-	if done, begun := parseProgress(p.form.Get(fieldProgress)); begun {
-		shown.Progress = done
+	if p.Progress() != "" {
 		return nil
 	}
 

@@ -39,11 +39,19 @@ func newQueueOf(name, kind string) (newQueue, error) {
 	return newQueue{name: name}, nil
 }
 
+// suffixHint returns a sentence to append to the rule for the length of a name, or "".
+func suffixHint(name string) string {
+	if strings.Contains(name, fifoSuffix) {
+		return " The 5 characters of .fifo count too."
+	}
+	return ""
+}
+
 func (c *Console) createQueue(r *http.Request, form input) (string, error) {
 	q, err := newQueueOf(form.text("name"), form.Get("type"))
 	form.check("name", err)
 	if api.CheckNewName(q.name, q.fifo) != nil {
-		form.reject("name", "Use 1 to 80 letters, digits, hyphens and underscores, or the form directory/topic@consumer.")
+		form.reject("name", "Use 1 to 80 letters, digits, hyphens and underscores, or the form directory/topic@consumer.%s", suffixHint(q.name))
 	}
 	if _, exists := c.opts.Catalog.Cached(q.name); exists { // CreateQueue is idempotent, and would not report that the queue exists.
 		form.reject("name", "A queue named %s exists already.", q.name)
@@ -82,12 +90,12 @@ func (c *Console) newAttributes(r *http.Request, form input, fifo bool) map[stri
 	}
 	for _, attribute := range []string{api.AttrVisibilityTimeout, api.AttrMinActivePartitions, api.AttrMaxActivePartitions} {
 		if form.text(attribute) != "" {
-			attributes[attribute] = form.attribute(attribute)
+			attributes[attribute] = c.attribute(form, attribute, nil)
 		}
 	}
 
 	if shards := form.text(api.AttrShards); shards != "" && shards != "1" {
-		attributes[api.AttrShards] = form.attribute(api.AttrShards)
+		attributes[api.AttrShards] = c.attribute(form, api.AttrShards, nil)
 		if fifo {
 			attributes[api.AttrDeduplicationScope] = api.ScopeMessageGroup
 		}

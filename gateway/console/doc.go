@@ -6,7 +6,8 @@
 //
 // An action reads its form through an input, which collects the problems of all fields. A field that shows a stored value
 // has a hidden twin with that value, so that the action changes only what the user has edited. static/forms.js shows each
-// problem at its field, and sends the unsaved input of the other forms along, to restore it on the next page.
+// problem at its field, and sends the unsaved input of the other forms along, to restore it on the next page. It
+// posts forms with fetch, so that a broken connection leaves the page as it is.
 //
 // Long searches and bulk actions run in steps, each of which is a request that carries the progress. A confirmation
 // page stores the positions of the messages that it counts in its form, and the action applies only to those

@@ -1,6 +1,8 @@
 package console
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -18,7 +20,31 @@ const (
 	maxExports = 2
 	// exportTimeout bounds the writing of one page of an export.
 	exportTimeout = time.Minute
+	exportRoute   = "messages/export"
 )
+
+// exportView counts and checks the selected messages before it offers their download, which cannot say why it fails.
+func (c *Console) exportView(ctx context.Context, r *http.Request, p *page) error {
+	p.template = "export"
+	p.Tab = "change"
+	query, err := c.parseQuery(r)
+	if err != nil {
+		return err
+	}
+	shown := &confirmation{Back: backLink(r)}
+	p.Data = shown
+	if shown.Selection, err = c.pinTimes(r, p, &query); err != nil {
+		return err
+	}
+
+	query.BodyLimit = 1
+	shown.Search, err = c.search(r, admin.Walk{Query: query}, 0, c.messagesOf(ctx, r).whole)
+	if incomplete, ok := errors.AsType[*failure](err); ok { // A step cannot show an error page.
+		p.Error = incomplete.title + ". " + incomplete.text
+		return nil
+	}
+	return err
+}
 
 // export streams the selected messages as lines of JSON, like sqsgate peek --json.
 func (c *Console) export(w http.ResponseWriter, r *http.Request) {
@@ -40,10 +66,7 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) {
 			c.recordPeek(r, &query, shown)
 		}
 	}()
-	for page, err := range admin.Pages(&admin.Walk{Query: query}, c.messagesOf(r.Context(), r)) {
-		if err == nil {
-			err = checkWhole(page.Messages)
-		}
+	for page, err := range admin.Pages(&admin.Walk{Query: query}, c.messagesOf(r.Context(), r).whole) {
 		if err != nil && !begun {
 			c.fail(w, r, p, err)
 			return
@@ -65,15 +88,20 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// checkWhole rejects a message that an export would truncate, because the user may delete the original after
-// exporting it.
-func checkWhole(messages []operator.Message) error {
-	for i := range messages {
-		if m := &messages[i]; m.Truncated() {
+// whole is a pageSource that rejects a message that an export would truncate, because the user may delete the original
+// after exporting it.
+func (all pageSource) whole(query admin.MessageQuery) (*admin.MessageList, error) {
+	page, err := all(query)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range page.Messages {
+		m.Body.Truncated = m.Body.Size > operator.MaxBodyLimit // The query may have a lower limit.
+		if m.Truncated() {
 			text := fmt.Sprintf("The message %s exceeds 2 MiB of body, 1 MiB of attributes or 64 KiB of metadata. "+
 				"Save it with an SQS or Topic API client before you delete it. sqsgate peek can export the other messages.", human.Line(m.ID))
-			return &failure{http.StatusConflict, "The export would be incomplete", text}
+			return nil, &failure{http.StatusConflict, "The export would be incomplete", text}
 		}
 	}
-	return nil
+	return page, nil
 }

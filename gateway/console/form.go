@@ -92,6 +92,9 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions m
 func readForm(w http.ResponseWriter, r *http.Request) (url.Values, error) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 	if err := r.ParseForm(); err != nil {
+		if errors.As(err, new(*http.MaxBytesError)) {
+			return nil, &failure{http.StatusRequestEntityTooLarge, "The form is too large", "Nothing was changed."}
+		}
 		return nil, invalid("The form cannot be read: %.200s.", err)
 	}
 	for name, values := range r.PostForm {

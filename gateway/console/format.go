@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"html/template"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -32,6 +33,7 @@ func formats() template.FuncMap {
 		"words":      func(s string) string { return strings.ToLower(strings.ReplaceAll(s, "_", " ")) },
 		"parseQuery": url.ParseQuery,
 		"compact":    compact,
+		"grouped":    groupCounts,
 		"segments":   segments,
 		"queuePath":  queuePath, "topicPath": topicPath,
 		"groupPath": func(queue, group string) string {
@@ -55,6 +57,17 @@ func segments(s string) (parts []string) {
 
 // formatCount separates the thousands of a number.
 func formatCount(n int64) string { return humanize.Comma(n) }
+
+var longCount = regexp.MustCompile(`\b\d{4,} (of the|messages)\b`)
+
+// groupCounts separates the thousands of the numbers of messages in a warning of the admin API.
+func groupCounts(warning string) string {
+	return longCount.ReplaceAllStringFunc(warning, func(found string) string {
+		digits, unit, _ := strings.Cut(found, " ")
+		n, _ := strconv.ParseInt(digits, 10, 64) // It was printed from an int64.
+		return formatCount(n) + " " + unit
+	})
+}
 
 func formatMessages(n int64) string {
 	if n == 1 {

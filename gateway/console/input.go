@@ -56,10 +56,13 @@ func (in input) err() error {
 func (in input) text(field string) string { return strings.TrimSpace(in.Get(field)) }
 
 // edited reports whether the user has changed a field. It rejects the field if its stored value has changed too, since
-// the form was shown. Submitting the form again then replaces that value.
+// the form was shown. Submitting the form again then replaces that value. A field that the user has not changed gets the
+// stored value, in case the form is shown again.
 func (in input) edited(field, stored string) bool {
 	was := in.text(wasPrefix + field)
 	if in.text(field) == was {
+		in.Set(field, stored)
+		in.Set(wasPrefix+field, stored)
 		return false
 	}
 
@@ -80,14 +83,6 @@ func (in input) number(field string, lowest, highest int64) int64 {
 		in.reject(field, "Enter a whole number from %s to %s.", formatCount(lowest), formatCount(highest))
 	}
 	return n
-}
-
-// attribute returns the value of a field that is named after a queue attribute.
-func (in input) attribute(name string) string {
-	if lowest, highest, isNumber := api.QueueIntRange(name); isNumber {
-		return strconv.FormatInt(in.number(name, lowest, highest), 10)
-	}
-	return in.text(name)
 }
 
 // confirm rejects the form unless the user has typed the name of the queue or topic.

@@ -56,7 +56,7 @@ func (l *messageList) Link(path string) string {
 	query.Limit = 0
 	query.BodyLimit = 0
 	query.PageToken = ""
-	query.Newest = false
+	query.Newest = query.Newest && path == exportRoute
 	return selectionLink(l.queue, path, query, l.FirstPage)
 }
 
@@ -106,9 +106,9 @@ func (m message) MatchedID() string {
 func (m message) MatchedGroup() string { return human.Line(m.searched.Group) }
 
 // MatchesAttribute reports whether the search has asked for an attribute.
-func (m message) MatchesAttribute(name string) bool {
+func (m message) MatchesAttribute(name, dataType string) bool {
 	asked, _ := url.ParseQuery(m.searched.Attributes) // The search has already validated the text.
-	return asked.Has(name)
+	return asked.Has(name) || asked.Has(name+":"+dataType)
 }
 
 // Actions returns the actions that apply to the message.
@@ -119,6 +119,10 @@ func (m message) Actions() []operator.Action {
 // Link returns the link that applies an action to the message. path is relative to the queue's page.
 func (m message) Link(path string) string {
 	query := admin.MessageQuery{Partition: &m.Partition, Offset: m.Offset, Selection: admin.Selection{ID: m.ID}}
+	if m.State == operator.StateDeleted { // The times tell whether two replays overlap.
+		query.Since = m.Arrived
+		query.Until = m.Arrived
+	}
 	return selectionLink(m.Queue, path, query, m.Back)
 }
 
@@ -181,6 +185,9 @@ func (c *Console) listMessages(ctx context.Context, r *http.Request, p *page, st
 	}
 	if err != nil {
 		return nil, err
+	}
+	if done := p.Params.Get("done"); done != "" && p.Params.Has("after") && list.Done && list.Found == 0 { // An action has emptied the last page.
+		return nil, moved(withParameter(list.FirstPage, "done", done))
 	}
 	list.Tickable = !p.ReadOnly && query.State != operator.StateDeleted
 	for i := range list.Messages {

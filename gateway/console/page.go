@@ -76,7 +76,7 @@ func (p *page) Editable(action, field, stored string) editable {
 
 // Unsaved returns what the user has entered in a failed form, for an error page that cannot show the form.
 func (p *page) Unsaved() map[string]string {
-	hidden := []string{"csrf", "do", "drafts", "confirm", "plan", "after", fieldPositions, fieldProgress, fieldSkippedGroups, fieldRepeated}
+	hidden := []string{"csrf", "do", "drafts", "confirm", "plan", "after", fieldPositions, fieldProgress, fieldSkippedGroups, fieldRepeated, fieldInterrupted}
 	entered := map[string]string{}
 	for field := range p.form {
 		value := p.form.Get(field)

@@ -97,8 +97,15 @@ func atField(err error, form url.Values) error {
 	}
 	first, _, _ := strings.Cut(message, " ") // The errors of the admin API begin with the parameter.
 	candidates = append(candidates, first)
-	candidates = append(candidates, slices.DeleteFunc(api.QueueAttributeNames(), func(name string) bool { return !strings.Contains(text, name) })...)
+	named := slices.DeleteFunc(api.QueueAttributeNames(), func(name string) bool { return !strings.Contains(text, name) })
+	slices.SortStableFunc(named, func(a, b string) int { return strings.Index(text, a) - strings.Index(text, b) }) // The subject comes first.
+	candidates = append(candidates, named...)
 
+	tooLarge := strings.HasPrefix(text, "Message must be shorter") || strings.HasPrefix(text, "Message too long")
+	if tooLarge && strings.TrimSpace(form.Get("attributes")) != "" {
+		text += " The body and the attributes count together."
+		return problems{"body": text, "attributes": text}
+	}
 	if i := slices.IndexFunc(candidates, form.Has); i >= 0 {
 		return problems{candidates[i]: text}
 	}

@@ -58,6 +58,9 @@ func (c *Console) subscriptionAttributes(r *http.Request, form input, fields, st
 
 func (c *Console) subscribe(r *http.Request, form input) (string, error) {
 	queue := c.queueField(r, form, "queue", false)
+	if queue == "" {
+		form.reject("queue", "Enter the name or the ARN of a queue.")
+	}
 	if slices.Contains(c.opts.Gateway.SNS().SubscribedBy(queue), r.PathValue("name")) { // Subscribe could succeed, and keep the old settings.
 		form.reject("queue", "This queue is already subscribed. To change its settings, use Edit in its row.")
 	}

@@ -44,7 +44,7 @@ func (c *Console) createTopic(r *http.Request, form input) (string, error) {
 		attributes["FifoTopic"] = "true"
 	}
 	if !sns.ValidName(name) {
-		return "", problems{"name": "Use 1 to 256 letters, digits, hyphens and underscores."}
+		return "", problems{"name": "Use 1 to 256 letters, digits, hyphens and underscores." + suffixHint(name)}
 	}
 	if _, err := c.opts.Gateway.SNS().Topic(r.Context(), name); err == nil { // CreateTopic would not report that the topic exists.
 		return "", problems{"name": "A topic named " + name + " exists already."}
@@ -70,6 +70,7 @@ func (c *Console) setTopicPolicy(r *http.Request, form input) (string, error) {
 	if err := form.err(); err != nil {
 		return "", err
 	}
+	notePolicy(form, sns.Service, form.text("Policy"))
 	return "", c.callSNS(r, "SetTopicAttributes", url.Values{"AttributeName": {"Policy"}, "AttributeValue": {form.text("Policy")}})
 }
 

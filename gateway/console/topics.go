@@ -38,8 +38,9 @@ func (c *Console) topicsView(ctx context.Context, r *http.Request, p *page) erro
 
 type topicOverview struct {
 	*topics.Overview
-	Rows  []topics.Status
-	Pager pager
+	HasQueue func(name string) bool
+	Rows     []topics.Status
+	Pager    pager
 }
 
 func (c *Console) topicView(ctx context.Context, r *http.Request, p *page) error {
@@ -58,7 +59,7 @@ func (c *Console) topicView(ctx context.Context, r *http.Request, p *page) error
 		return unavailable(err)
 	}
 	slices.SortStableFunc(t.List, func(a, b topics.Status) int { return strings.Compare(a.Queue, b.Queue) })
-	shown := topicOverview{Overview: t}
+	shown := topicOverview{Overview: t, HasQueue: c.opts.Catalog.Has}
 	shown.Rows, shown.Pager = paginate(r, t.List)
 	p.Data = shown
 	p.Suggestions = c.suggestions(r, func(q *catalog.Queue) bool { return t.FIFO || !q.FIFO })

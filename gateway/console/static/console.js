@@ -84,7 +84,7 @@
   document.addEventListener("htmx:beforeRequest", (event) => {
     if (!isPoll(event) || !(paused || document.hidden || inUse())) return;
     event.preventDefault();
-    show("Paused");
+    if (!paused) show("Paused");
   });
   document.addEventListener("htmx:beforeSwap", (event) => {
     // A poll and a search can overlap. The search wins, whichever response comes first.

@@ -5,6 +5,7 @@
   const nameOf = (form) => form.elements.do?.value ?? form.getAttribute("id");
   const twinOf = (field) => field.form.elements["was." + field.name];
   const element = (tag, className, textContent) => Object.assign(document.createElement(tag), { className, textContent });
+  const hidden = (name, value) => Object.assign(document.createElement("input"), { type: "hidden", name, value });
   const reveal = (field) => field.closest("details")?.setAttribute("open", "");
 
   const isEdited = (field) => {
@@ -24,7 +25,10 @@
   for (const [formName, name, value] of JSON.parse(document.querySelector("main").dataset.drafts ?? "[]")) {
     const form = forms().find((other) => nameOf(other) === formName);
     const field = form?.elements[name];
-    if (!field?.form) continue;
+    if (!field?.form) {
+      if (!name.startsWith("was.")) document.getElementById("failure")?.append(element("p", "value unsaved", `${name}: ${value}`));
+      continue;
+    }
     field.value = value;
     reveal(field);
     if (form.method === "post" && !form.querySelector(".unsaved")) form.append(element("small", "unsaved", "Not submitted yet."));
@@ -82,54 +86,99 @@
   firstProblem?.scrollIntoView({ block: "center" });
   firstProblem?.focus({ preventScroll: true });
 
-  // A form leaves the page only if the gateway responds and the session is valid. Otherwise its input would be lost.
-  const send = async (form) => {
-    const response = await fetch("./session", { signal: AbortSignal.timeout(20000) }).catch(() => null);
-    // During an upgrade, the response can come from a gateway that lacks the route.
-    const token = response?.status === 404 ? form.elements.csrf.value : response?.headers.get("X-Csrf-Token");
-    const signedOut = response?.status === 401;
-    if (token || form.elements.do.value === "sign-out") {
-      form.elements.csrf.value = token ?? "";
-      const drafts = draftsBeside(form);
-      form.elements.drafts?.remove();
-      if (drafts.length) form.append(Object.assign(document.createElement("input"), { type: "hidden", name: "drafts", value: JSON.stringify(drafts) }));
-      if (!form.isConnected) document.body.append(form); // A live update has replaced it meanwhile.
-      form.submit();
-      return;
-    }
-
-    submitted = false;
-    form.querySelector(".unsent")?.remove();
-    const note = element("p", "note bad unsent", `Nothing was sent, because ${signedOut ? "you are signed out" : "the gateway does not respond"}. `);
-    note.role = "alert";
-    if (signedOut) note.append(Object.assign(element("a", "", "Sign in in a new tab."), { href: "./", target: "_blank" }));
-    note.append(signedOut ? " Then submit again." : "Try again.");
-    form.append(note);
-    note.scrollIntoView({ block: "nearest" });
+  // The browser asks before it leaves input or an unfinished change. leaving is the form that the next page takes over.
+  let leaving = null;
+  const hasInput = () => draftsBeside(leaving).length > 0 || document.querySelector("#progress, #failure :is(dl, .unsaved)");
+  const askFirst = (event) => {
+    if (busy || hasInput()) event.preventDefault();
+    leaving = null;
+  };
+  addEventListener("beforeunload", askFirst);
+  const leave = (go) => {
+    removeEventListener("beforeunload", askFirst);
+    go();
   };
 
-  // A double click must not send two messages.
-  let submitted = false;
+  const warn = (parent, text, signedOut) => {
+    parent.querySelector(".unsent")?.remove();
+    const note = parent.appendChild(element("p", "note bad unsent", text));
+    note.role = "alert";
+    if (signedOut) note.append(" ", Object.assign(element("a", "", "Sign in in a new tab"), { href: "./", target: "_blank" }), ", and continue here.");
+    return note;
+  };
+
+  // The script posts a form itself, and gives up the page only for a response that has saved or kept the input.
+  let busy = false;
+  let submitter = null;
+  const send = async (form) => {
+    const fail = (text, signedOut) => {
+      busy = false;
+      warn(form, text, signedOut).scrollIntoView({ block: "nearest" });
+    };
+    const session = await fetch("./session", { signal: AbortSignal.timeout(20000) }).catch(() => null);
+    // During an upgrade, the response can come from a gateway that lacks the route.
+    const token = session?.status === 404 ? form.elements.csrf.value : session?.headers.get("X-Csrf-Token");
+    form.elements.csrf.value = token ?? "";
+    if (form.elements.do.value === "sign-out") {
+      busy = false;
+      return form.submit();
+    }
+    if (session?.status === 401) return fail("Nothing was sent, because you are signed out.", true);
+    if (!token) return fail("Nothing was sent, because the gateway does not respond. Try again.");
+
+    form.querySelector(".unsent")?.remove();
+    const body = new URLSearchParams(new FormData(form, submitter));
+    const drafts = draftsBeside(form);
+    if (drafts.length) body.set("drafts", JSON.stringify(drafts));
+    const response = await fetch(form.action, { method: "POST", body, signal: AbortSignal.timeout(120000) }).catch(() => null);
+    if (response?.redirected) return leave(() => location.assign(response.url));
+    if ([401, 403, 413].includes(response?.status)) return fail(`Nothing was changed, because the request was ${response.status === 413 ? "too large" : "not authorized"}.`);
+
+    const html = await response?.text().catch(() => "") ?? "";
+    const page = new DOMParser().parseFromString(html, "text/html");
+    if (!page.querySelector("main > #alerts")) { // A proxy may have responded instead.
+      const repeatable = form.elements.do.value === "change";
+      if (repeatable) form.append(hidden("interrupted", "true"));
+      return fail(`The connection was lost, so the outcome of the last request is unknown. ${repeatable ? "You can safely continue." : "Check it in a new tab before you submit again."}`);
+    }
+    const step = page.querySelector("[data-continue] > div");
+    if (step && form.matches("[data-continue]")) { // The buttons stay, so that no click on Stop is lost.
+      form.firstElementChild.replaceWith(step);
+      return send(form);
+    }
+    document.open();
+    document.write(html);
+    document.close();
+    scrollTo(0, 0);
+  };
+
+  // A double click must not send two messages. A click on Stop waits for the step in flight, whose count it needs.
   document.addEventListener("submit", (event) => {
     const { target: form } = event;
-    if (!form.elements.csrf) return;
+    if (!form.elements.csrf) {
+      leaving = form;
+      return;
+    }
     event.preventDefault();
-    if (submitted) return;
-    submitted = true;
-    send(form).finally(() => setTimeout(() => { submitted = false; }, 2000));
+    if (!busy || form.id === "progress") submitter = event.submitter;
+    if (busy) return;
+    busy = true;
+    send(form);
   });
   document.querySelector("form[data-continue]")?.requestSubmit();
 
-  // A page from the back/forward cache would show old values, and edits that the user has abandoned.
+  // A page from the back/forward cache would show old values, and edits that the user has abandoned or submitted.
   addEventListener("pageshow", ({ persisted }) => {
-    submitted = false;
-    if (persisted && document.querySelector("[name^='was.']")) location.reload();
+    if (persisted && (busy || document.querySelector("[name^='was.']"))) leave(() => location.reload());
   });
 
   // A live update leaves the page if the session has ended or the queue is gone, but not while the page has input.
   document.addEventListener("htmx:beforeOnLoad", (event) => {
-    if (!event.detail.xhr.getResponseHeader("HX-Redirect") || !draftsBeside(null).length) return;
+    const { xhr } = event.detail;
+    if (!xhr.getResponseHeader("HX-Redirect") || !hasInput()) return;
     event.preventDefault();
+    const signedOut = xhr.status >= 400;
+    warn(document.getElementById("alerts"), `${signedOut ? "You are signed out" : "What this page shows was deleted"}. The page stays open for your input.`, signedOut);
     document.dispatchEvent(new Event("page-outdated"));
   });
 })();

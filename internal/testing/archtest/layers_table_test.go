@@ -43,7 +43,7 @@ var layers = []layer{
 	{"gateway/catalog/internal/keylock", nil, "a leaf"},
 	{"gateway/catalog/internal/replica", []string{"gateway/api", "gateway/catalog/internal/appender", "gateway/catalog/internal/scheme", "internal/sns/entry", "consumer", "codec", "internal/clock", "internal/format", "internal/repeats", "internal/restores", "internal/retry", "internal/ydb"}, "the catalog's replicated log; it knows none of its clients"},
 	{"gateway/catalog/internal/scheme", []string{"gateway/catalog/internal/keylock", "internal/retry", "internal/ydb"}, "the catalog's unary calls to YDB; it knows no queue"},
-	{"gateway/console", []string{"gateway/admin", "gateway/api", "gateway/catalog", "gateway/operator", "gateway/sns", "gateway/sns/topics", "consumer", "partition/writes", "internal/audit", "internal/clock", "internal/human", "internal/uplot"}, "the web console; it is given the gateway as an interface"},
+	{"gateway/console", []string{"gateway/admin", "gateway/api", "gateway/auth/policy", "gateway/catalog", "gateway/operator", "gateway/sns", "gateway/sns/topics", "consumer", "partition/writes", "internal/audit", "internal/clock", "internal/human", "internal/uplot"}, "the web console; it is given the gateway as an interface"},
 	{"gateway/declare", []string{"gateway/api", "gateway/apierr", "gateway/auth", "gateway/broker", "gateway/catalog", "gateway/pending", "gateway/sns", "gateway/sns/declared", "gateway/sns/handler", "gateway/sns/topics", "internal/..."}, "applies the queues and SNS topics of the configuration; it knows no request"},
 	{"gateway/depth", []string{"gateway/broker", "gateway/catalog", "gateway/traffic", "consumer"}, "the metrics of each queue; it reads them through the broker"},
 	{"gateway/internal/suite", nil, "only tests"},

@@ -183,3 +183,24 @@ func TestConsoleNamesTheSourcesBeforeDeletingADeadLetterQueue(t *testing.T) {
 		}
 	})
 }
+
+func TestConsoleKeepsTheCountWhenTheQueueIsGone(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		v := s.OpenConsole(console.Options{})
+		form := url.Values{"do": {"change"}, "csrf": {v.CSRF()}, "tally": {"delete 1000 0 0 0 0"}, "positions": {"p"}}
+		page := v.Request(http.StatusNotFound, "/ui/queues/gone/messages/delete", form).Body.String()
+		if text := teststack.PageText(page); !strings.Contains(text, "Deleted 1,000 messages.") {
+			t.Errorf("the error page shows %s", text)
+		}
+	})
+}
+
+func TestSearchFindsTextInEscapedJSON(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		const escaped, nested = `{"drink":"caf\u00e9"}`, `{"Message":"{\"drink\":\"caf\\u00e9\"}"}`
+		s.Send(s.CreateQueue("q", nil), escaped, nested, `not JSON: "drink":"caf\u00e9"`)
+		s.WantFound("q", "contains="+url.QueryEscape(`"drink":"café"`), escaped, nested)
+	})
+}

@@ -35,9 +35,11 @@ func TestConsoleMarksEachBadField(t *testing.T) {
 	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		s.CreateQueue("q", object{"MaximumMessageSize": "1024"})
 		s.CreateQueue("f.fifo", object{"FifoQueue": "true"})
+		s.CreateQueue("wide", object{"YdbMinActivePartitions": "2"})
 		v := s.OpenConsole(console.Options{})
 		v.Post("/ui/topics", "do", "create-topic", "name", "t")
 
+		const tooLarge = "Message must be shorter than 1024 bytes. The body and the attributes count together."
 		const queue, topic = "/ui/queues/q", "/ui/topics/t"
 		for _, c := range []struct{ path, fields, want string }{
 			{"/ui/", "do=create&name=n&deadLetterQueue=gone&maxReceiveCount=1", "deadLetterQueue: Dead letter target does not exist."},
@@ -47,6 +49,12 @@ func TestConsoleMarksEachBadField(t *testing.T) {
 			{queue, "do=attributes&DelaySeconds=-1&VisibilityTimeout=43,200&RedriveAllowPolicy=x", "DelaySeconds: Enter a whole number from 0 to 900.\n" +
 				"RedriveAllowPolicy: Redrive allow policy is not a valid JSON map."},
 			{queue, "do=attributes&DelaySeconds=5&was.DelaySeconds=9", "DelaySeconds: Meanwhile, this was changed to “0”. Save again to replace that value."},
+			{queue, "do=attributes&YdbMinActivePartitions=200", "YdbMinActivePartitions: Enter a whole number from 1 to 100."},
+			{"/ui/queues/wide", "do=attributes&YdbMaxActivePartitions=1", "YdbMaxActivePartitions: The attributes are not valid: YdbMaxActivePartitions is below YdbMinActivePartitions."},
+			{"/ui/", "do=create&type=fifo&name=" + strings.Repeat("x", 80), "name: Use 1 to 80 letters, digits, hyphens and underscores, " +
+				"or the form directory/topic@consumer. The 5 characters of .fifo count too."},
+			{topic, "do=subscribe&queue=+", "queue: Enter the name or the ARN of a queue."},
+			{queue, "do=send&body=x&attributes=a=" + strings.Repeat("x", 1024), "attributes: " + tooLarge + "\nbody: " + tooLarge},
 			{queue, "do=tag&key=+&value=x", "key: Tag keys must be between 1 and 128 characters in length."},
 			{queue, "do=send&body=" + strings.Repeat("x", 1025), "body: Message must be shorter than 1024 bytes."},
 			{queue, "do=send&body=x&attributes=a:Number=x", `attributes: "x" is not a number.`},
