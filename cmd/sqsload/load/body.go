@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"time"
+	"unicode/utf8"
 
 	"sqsgate/cmd/sqsload/internal/ledger"
 )
@@ -73,7 +74,11 @@ func (b *bodies) afterHeader(id ledger.ID, headerBytes int) []byte {
 	}
 
 	line := b.lines[evenly(uint64(id.Producer)*7919+uint64(id.Seq), uint64(len(b.lines)))]
-	return line[min(headerBytes, len(line)):]
+	rest := line[min(headerBytes, len(line)):]
+	for len(rest) > 0 && !utf8.RuneStart(rest[0]) { // SQS accepts no partial character.
+		rest = rest[1:]
+	}
+	return rest
 }
 
 // parsedBody is the information in a message's body.

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"sqsgate/cmd/sqsload/internal/ledger"
 )
@@ -92,6 +94,17 @@ func TestBodiesFromLines(t *testing.T) {
 	for _, size := range []int{len("sqsload/3w5e11264sgsf/3/1000/-1/1/"), 200, 600} {
 		if n := bySize[size]; n < 98 || n > 102 {
 			t.Errorf("%d of 300 bodies have %d bytes", n, size)
+		}
+	}
+}
+
+func TestHeaderCutsNoCharacterInHalf(t *testing.T) {
+	b := someBodies("run", minBody, minBody)
+	b.lines = [][]byte{[]byte(`"` + strings.Repeat("😀", 30) + `"`)}
+	for _, seq := range []int{1, 10, 100, 1000} {
+		body := b.append(nil, ledger.ID{Seq: seq, Group: -1}, time.UnixMicro(1))
+		if got, _ := b.parse(body); !got.whole || !utf8.Valid(body) || len(body) < len(b.lines[0])-3 {
+			t.Errorf("the body %q is damaged", body)
 		}
 	}
 }

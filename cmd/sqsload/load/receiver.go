@@ -92,9 +92,6 @@ func (w *worker) record(asked, responded time.Time) {
 func (r *run) read(m sqs.Incoming) (parsedBody, bool) {
 	body, err := original(m)
 	n, ours := r.bodies.parse(body)
-	if r.options.Scenario == Mixed && !r.options.FIFO {
-		n.id.Group = -1 // A standard queue ignores the topic writers' groups.
-	}
 	switch {
 	case err != nil || !ours || !r.ledger.Knows(n.id):
 		r.ledger.Foreign()

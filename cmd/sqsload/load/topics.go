@@ -277,7 +277,10 @@ func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, c
 		messages := make([]TopicMessage, 0, batchSize)
 		ids = ids[:0]
 		for range n {
-			id := ledger.ID{Producer: producer, Seq: seq, Group: firstGroup + seq%writerGroups}
+			id := ledger.ID{Producer: producer, Seq: seq, Group: -1}
+			if o.FIFO {
+				id.Group = firstGroup + seq%writerGroups
+			}
 			seq++
 			one := TopicMessage{Body: t.run.bodies.append(nil, id, due)}
 			if o.FIFO {

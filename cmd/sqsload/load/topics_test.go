@@ -130,6 +130,7 @@ func TestMixed(t *testing.T) {
 			return [][]byte{body}
 		}},
 		"a reader gets one again after its commit": {lie: again()},
+		"a standard queue's topic has no order":    {lie: late()},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -164,6 +165,23 @@ func TestMixed(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// late holds some messages back from one consumer, as a slow partition does.
+func late() func(consumer string, n int, body []byte) [][]byte {
+	var held [][]byte
+	return func(consumer string, n int, body []byte) [][]byte {
+		switch {
+		case !strings.HasSuffix(consumer, "-2") || n < 300 || n > 600:
+			return [][]byte{body}
+		case n < 400:
+			held = append(held, body)
+			return nil
+		case n == 600:
+			return append(held, body)
+		}
+		return [][]byte{body}
 	}
 }
 
