@@ -16,8 +16,7 @@ import (
 )
 
 const (
-	// newEntryAge is how long after its creation a queue or SNS topic rejects requests because a declared part is
-	// missing. An older one may be in use, and a declaration that keeps failing must not stop it.
+	// newEntryAge is how long after its creation a queue or SNS topic counts as new; see Entry.isNew.
 	newEntryAge = 5 * time.Minute
 	// pollInterval is how often a request whose error is delayed checks the catalog in memory.
 	pollInterval = 50 * time.Millisecond
@@ -166,8 +165,7 @@ func (e *Entry) isComplete() bool {
 
 // missingPart names the first declared part that a new queue or SNS topic lacks, or returns "".
 func (e *Entry) missingPart(stored *catalog.Queue) string {
-	age := e.table.catalog.ServerTime().Sub(time.Unix(stored.Created, 0))
-	if age >= newEntryAge {
+	if !e.isNew(stored) {
 		return ""
 	}
 	if e.hasRedrive && stored.Attributes[api.AttrRedrivePolicy] == "" {
@@ -180,6 +178,15 @@ func (e *Entry) missingPart(stored *catalog.Queue) string {
 		}
 	}
 	return ""
+}
+
+// isNew reports whether a queue or SNS topic rejects requests while a declared part is missing. An older one may be in use,
+// and a declaration that keeps failing must not stop it. One that was new when the declarations began stays so until they
+// are stuck, because a quota can delay them for longer than newEntryAge.
+func (e *Entry) isNew(stored *catalog.Queue) bool {
+	age := e.table.catalog.ServerTime().Sub(time.Unix(stored.Created, 0))
+	wasNew := age-e.table.pendingFor() < newEntryAge
+	return age < newEntryAge || (wasNew && !e.table.isStuck())
 }
 
 // stored returns the queue or SNS topic from the catalog in memory.

@@ -45,6 +45,8 @@ type Table struct {
 	queues, topics map[string]*Entry
 
 	mu sync.Mutex
+	// expected is when the entries became pending.
+	expected time.Time
 	// reached holds the catalog names of the queues, SNS topics and subscriptions that an attempt has created or found.
 	reached map[string]bool
 	// stuckSince is the time of the first failed attempt since the last progress or outage, or zero.
@@ -105,6 +107,7 @@ func (t *Table) ExpectAll() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
+	t.expected = time.Now()
 	t.stuckSince = time.Time{}
 	clear(t.reached)
 	for _, e := range t.entries {
@@ -160,6 +163,15 @@ func (t *Table) HasReached(name string) bool {
 // NoteFailure records that the declarations could not be applied. Complete entries stop being pending, because the
 // attempts may never reach them, and a client that deletes one must see that it is gone.
 func (t *Table) NoteFailure(cause error) {
+	t.noteStuck(cause)
+	for _, e := range t.entries {
+		if e.isPending() && e.isComplete() {
+			e.Settle()
+		}
+	}
+}
+
+func (t *Table) noteStuck(cause error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
@@ -167,12 +179,13 @@ func (t *Table) NoteFailure(cause error) {
 	if outage || t.stuckSince.IsZero() {
 		t.stuckSince = time.Now()
 	}
+}
 
-	for _, e := range t.entries {
-		if e.isPending() && e.isComplete() {
-			e.Settle()
-		}
-	}
+// pendingFor returns the time since the entries became pending.
+func (t *Table) pendingFor() time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return time.Since(t.expected)
 }
 
 // isFailing reports whether an attempt has failed since the last progress.

@@ -116,6 +116,19 @@ func TestProgressKeepsEntriesPending(t *testing.T) {
 	})
 }
 
+func TestNewTopicAwaitsItsSubscriptionsUntilTheDeclarationsAreStuck(t *testing.T) {
+	t.Parallel()
+	withTwoGateways(t, awaiting(shopFile()), func(s, other *teststack.Stack) {
+		other.CreateSNSTopic("shop-events", nil)
+		testcheck.Elapse(time.Hour)
+		failToDeclare(s, queuesFile("twice", "twice"))
+		s.WantSNS(publishEvent(s), "503")
+
+		testcheck.Elapse(stuckLimit)
+		s.WantSNS(publishEvent(s), "200")
+	})
+}
+
 func TestSlowAttemptKeepsEntriesPending(t *testing.T) {
 	t.Parallel()
 	file := queuesFile("refused", behindRefused)
