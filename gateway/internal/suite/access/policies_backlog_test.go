@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	"sqsgate/consumer"
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/declare"
 	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testfault"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
@@ -258,8 +260,17 @@ func TestRestartKeepsOnlyTheMessagesThatMayPrecedeADenial(t *testing.T) {
 
 func TestDenialHoldsBehindAWaitingMessage(t *testing.T) {
 	t.Parallel()
-	for _, queue := range []string{"q", "q@billing"} {
-		inEnforcingModes(t, func(_ *testing.T, s *teststack.Stack, _ string) {
+	for _, c := range []struct {
+		queue, mode string
+		serverAhead time.Duration
+	}{{"q", "deny", 0}, {"q", "enforce", 0}, {"q@billing", "deny", 0}, {"q@billing", "enforce", 0}, {"q", "deny", time.Minute}} {
+		var server testfault.Clock
+		server.Set(c.serverAhead)
+		opts := teststack.WithPolicies(t, c.mode)
+		opts.Server = func(o *topicd.Options) { o.Clock = &server }
+		opts.Consumer = func(o *consumer.Options) { o.CheckClock = true }
+		teststack.Run(t, opts, func(_ *testing.T, s *teststack.Stack) {
+			queue := c.queue
 			s.StoreQueue("q", allowDeliveries())
 			s.StoreQueue(queue, allowDeliveries())
 			restore := publishBacklog(s, queue)
