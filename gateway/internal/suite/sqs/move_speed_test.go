@@ -104,7 +104,7 @@ func TestMoveTaskBeginsFewLargeMoves(t *testing.T) {
 
 func TestMoveTaskLeavesRoomForSenders(t *testing.T) {
 	t.Parallel()
-	for _, size := range []int{1 << 10, 10 << 10} {
+	for size, allowed := range map[int]time.Duration{200: 5 * moveRoundTrip, 1 << 10: 5 * moveRoundTrip, 10 << 10: time.Second} {
 		withDistantTasks(t, true, func(t *testing.T, s *teststack.Stack) {
 			jobs, dead := s.CreateWithDeadLetters("", 1)
 			storeBacklog(s, dead, 0, teststack.NumberedRecords(0, 3<<20/size, size))
@@ -119,8 +119,8 @@ func TestMoveTaskLeavesRoomForSenders(t *testing.T) {
 			}
 
 			t.Logf("beside messages of %d bytes, the slowest send took %v", size, slowest)
-			if status := s.Catalog.Tasks(dead)[0].Status; status != catalog.TaskCompleted || slowest > time.Second {
-				t.Errorf("the task is %s, and the slowest send took %v; want at most a second", status, slowest)
+			if status := s.Catalog.Tasks(dead)[0].Status; status != catalog.TaskCompleted || slowest > allowed {
+				t.Errorf("the task is %s, and the slowest send took %v; want at most %v", status, slowest, allowed)
 			}
 		})
 	}
