@@ -17,7 +17,7 @@ import (
 	"sqsgate/worker"
 )
 
-// polls counts receives. Extra ones are those with a polling time of one second.
+// polls counts receives. Extra ones are those whose input has a polling time of one second.
 type polls struct{ open, peak, openLong, peakLong, extra int }
 
 // pollCounter is a client that counts its receives.
@@ -45,18 +45,18 @@ func (c *pollCounter) update(change func(p *polls)) polls {
 
 func (c *pollCounter) now() polls { return c.update(func(*polls) {}) }
 
-func (c *pollCounter) ReceiveMessage(ctx context.Context, in *sqs.ReceiveMessageInput, _ ...func(*sqs.Options)) (*sqs.ReceiveMessageOutput, error) {
+func (c *pollCounter) ReceiveMessage(ctx context.Context, in *sqs.ReceiveMessageInput, options ...func(*sqs.Options)) (*sqs.ReceiveMessageOutput, error) {
 	c.update(func(p *polls) { p.open++ })
 	defer c.update(func(p *polls) { p.open-- })
 
 	if in.WaitTimeSeconds != 1 {
 		c.update(func(p *polls) { p.openLong++ })
 		defer c.update(func(p *polls) { p.openLong-- })
-		return c.SQS.ReceiveMessage(ctx, in)
+		return c.SQS.ReceiveMessage(ctx, in, options...)
 	}
 
 	n := c.update(func(p *polls) { p.extra++ }).extra
-	out, err := c.SQS.ReceiveMessage(ctx, in)
+	out, err := c.SQS.ReceiveMessage(ctx, in, options...)
 	if c.afterExtra != nil {
 		err = errors.Join(err, c.afterExtra(ctx, n))
 	}

@@ -82,7 +82,7 @@ func (r *recorder) noteCall(a action) fault {
 }
 
 // forward makes a call through r.
-func forward[In, Out any](ctx context.Context, r *recorder, a action, call func(context.Context, In, ...func(*sqs.Options)) (*Out, error), in In) (*Out, error) {
+func forward[In, Out any](ctx context.Context, r *recorder, a action, call func(context.Context, In, ...func(*sqs.Options)) (*Out, error), in In, options ...func(*sqs.Options)) (*Out, error) {
 	switch r.noteCall(a) {
 	case silence:
 		<-ctx.Done()
@@ -90,17 +90,17 @@ func forward[In, Out any](ctx context.Context, r *recorder, a action, call func(
 	case throttling:
 		return nil, &types.RequestThrottled{}
 	case lostResponse:
-		_, err := call(ctx, in)
+		_, err := call(ctx, in, options...)
 		return nil, errors.Join(err, errors.New("the response is lost"))
 	case noFault:
 	}
 
-	out, err := call(ctx, in)
+	out, err := call(ctx, in, options...)
 	return out, errors.Join(err, pass(ctx, r.roundTrip))
 }
 
-func (r *recorder) ReceiveMessage(ctx context.Context, in *sqs.ReceiveMessageInput, _ ...func(*sqs.Options)) (*sqs.ReceiveMessageOutput, error) {
-	return forward(ctx, r, receiveAction, r.Client.ReceiveMessage, in)
+func (r *recorder) ReceiveMessage(ctx context.Context, in *sqs.ReceiveMessageInput, options ...func(*sqs.Options)) (*sqs.ReceiveMessageOutput, error) {
+	return forward(ctx, r, receiveAction, r.Client.ReceiveMessage, in, options...)
 }
 
 func (r *recorder) DeleteMessageBatch(ctx context.Context, in *sqs.DeleteMessageBatchInput, _ ...func(*sqs.Options)) (*sqs.DeleteMessageBatchOutput, error) {

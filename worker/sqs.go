@@ -7,7 +7,8 @@ import (
 )
 
 // SQS is the part of the SQS API that a Worker uses. *sqs.Client implements it. All
-// methods must be safe for concurrent use and return when their context ends.
+// methods must be safe for concurrent use and return when their context ends. A wrapper
+// should pass on the options of a call.
 type SQS interface {
 	// ReceiveMessage leases messages to the caller.
 	ReceiveMessage(context.Context, *sqs.ReceiveMessageInput, ...func(*sqs.Options)) (*sqs.ReceiveMessageOutput, error)
