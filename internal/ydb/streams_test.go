@@ -87,7 +87,8 @@ func concurrently(t *testing.T, n int, call func() error) {
 }
 
 func TestConnectionsFollowTheStreamLimit(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2)) // With many CPUs, sessions spread over further connections.
+	// With many CPUs, sessions spread over further connections. With more than one, virtual time can crash the race detector.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	for limit, connections := range map[uint32]int{0: 1, 100: 3, 4: 75} {
 		t.Run(fmt.Sprint("limit=", limit), func(t *testing.T) {
 			withLimitedServer(t, limit, func(t *testing.T, c *Conn) {
