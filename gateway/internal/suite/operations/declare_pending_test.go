@@ -247,8 +247,11 @@ func TestOldQueueShowsItsAttributesWithoutItsRedrivePolicy(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, awaiting(shopFile()), func(_ *testing.T, s *teststack.Stack) {
 		s.StoreQueue("shop-jobs")
+		failToDeclare(s, queuesFile("twice", "twice")) // A queue stays new until the declarations are stuck.
 		testcheck.Elapse(5*time.Minute - time.Second)
-		getAttribute(s, "shop-jobs", "All").want(503, notApplied).after(time.Second)
+		getAttribute(s, "shop-jobs", "All").want(503, notApplied).after(0)
+
+		testcheck.Elapse(time.Second)
 		getAttribute(s, "shop-jobs", "All").want(200, "VisibilityTimeout")
 	})
 }
