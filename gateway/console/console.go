@@ -81,7 +81,7 @@ func (c *Console) route() {
 	c.mux.Handle("/ui/queues/{name}/messages/{partition}/{offset}", c.page(c.ofQueue(c.messageView), actions))
 	c.mux.Handle("/ui/queues/{name}/messages/{change}", c.page(c.ofQueue(c.confirmView), actions))
 	c.mux.Handle("/ui/queues/{name}/messages/replay", c.page(c.ofQueue(c.confirmReplayView), actions))
-	c.mux.Handle("/ui/queues/{name}/"+exportRoute, c.page(c.ofQueue(c.exportView), nil))
+	c.mux.Handle("/ui/queues/{name}/messages/export", c.page(c.ofQueue(c.exportView), nil))
 	c.mux.Handle("/ui/queues/{name}/messages/purge", c.page(c.ofQueue(c.purgeView), nil))
 	c.mux.Handle("/ui/queues/{name}/messages/copy-warnings", c.page(c.copyWarningsView, nil))
 	c.mux.HandleFunc("GET /ui/queues/{name}/messages.jsonl", c.export)
