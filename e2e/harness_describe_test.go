@@ -9,6 +9,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	sdk "github.com/ydb-platform/ydb-go-sdk/v3"
+	"github.com/ydb-platform/ydb-go-sdk/v3/retry"
 
 	"sqsgate/internal/ydb"
 )
@@ -33,7 +34,9 @@ func describePartitions(ctx context.Context, t *testing.T, db *sdk.Driver, topic
 	if err == nil {
 		return described.Partitions
 	}
-	if ctx.Err() == nil && !ydb.Retryable(err) {
+
+	isTemporary := ydb.Retryable(err) || retry.Check(err).MustRetry(true) // The driver can briefly lack a connection.
+	if ctx.Err() == nil && !isTemporary {
 		t.Error(err)
 	}
 	return nil
