@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -17,20 +18,28 @@ type mixedFlags struct {
 	Consumers int      `group:"mixed" name:"topic-consumers" default:"0" help:"In mixed, the number of topic consumers that the readers share; 0 means 1. Each consumer gets every message."`
 }
 
-// mix copies the flags to o, and gives the load its partition statistics. If from is a Topic API connection, the load
-// also gets access to the topic. from may be nil.
-func (f *mixedFlags) mix(o *load.Options, from partitions) {
+// mix copies the flags to o. If t names a source of partition statistics, mix connects the load to it, and with --topic also
+// to the topic. Call disconnect after the load.
+func (f *mixedFlags) mix(ctx context.Context, o *load.Options, t *topicFlags, l *loadFlags) (disconnect func(), err error) {
 	o.TopicShare = f.Share.fraction
 	o.TopicWriters = f.Writers
 	o.TopicReaders = f.Readers
 	o.Consumers = f.Consumers
 	o.Codecs = f.Codecs
-	if from != nil {
-		o.Source = from.Source
+
+	from, err := t.connect(ctx, l.AllowRemote, l.tlsFlags)
+	if err != nil {
+		return nil, err
 	}
+	if from == nil {
+		return func() {}, nil
+	}
+
+	o.Source = from.Source
 	if topics, ok := from.(load.Topics); ok {
 		o.Topics = topics
 	}
+	return from.Close, nil
 }
 
 // share is a part of a whole, written as 25% or 0.25.

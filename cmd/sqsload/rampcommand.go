@@ -39,14 +39,11 @@ func (c *rampCommand) Run(ctx context.Context, s *cli.Streams) error {
 	if err := errors.Join(report.Writable(c.Report), report.Writable(c.HTML)); err != nil {
 		return err
 	}
-	partitions, err := c.connect(ctx, c.AllowRemote, c.tlsFlags)
+	disconnect, err := c.mix(ctx, &o, &c.topicFlags, &c.loadFlags)
 	if err != nil {
 		return err
 	}
-	if partitions != nil {
-		defer partitions.Close()
-	}
-	c.mix(&o, partitions)
+	defer disconnect()
 
 	var ramps []ramp
 	var broken error

@@ -145,14 +145,11 @@ func (c *runCommand) Run(ctx context.Context, s *cli.Streams) error {
 	if o.Instance, o.Instances, err = instance(c.Instance); err != nil {
 		return cli.Usage(err)
 	}
-	partitions, err := c.connect(ctx, c.AllowRemote, c.tlsFlags)
+	disconnect, err := c.mix(ctx, &o, &c.topicFlags, &c.loadFlags)
 	if err != nil {
 		return err
 	}
-	if partitions != nil {
-		defer partitions.Close()
-	}
-	c.mix(&o, partitions)
+	defer disconnect()
 	if err := errors.Join(report.Writable(c.Report), report.Writable(c.HTML)); err != nil {
 		return err
 	}

@@ -46,14 +46,11 @@ func (c *scaleCommand) Run(ctx context.Context, s *cli.Streams, line *kong.Conte
 		return err
 	}
 
-	partitions, err := c.connect(ctx, c.AllowRemote, c.tlsFlags)
+	disconnect, err := c.mix(ctx, &o, &c.topicFlags, &c.loadFlags)
 	if err != nil {
 		return err
 	}
-	if partitions != nil {
-		defer partitions.Close()
-	}
-	c.mix(&o, partitions)
+	defer disconnect()
 
 	runs, broken := c.measureCounts(ctx, s, o)
 	if len(runs) == 0 {
