@@ -37,7 +37,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - name: Create a changefeed with a change
         continue-on-error: true # the report then marks changefeeds as not tried

@@ -42,7 +42,7 @@ jobs:
           fetch-depth: 0 # e2e takes earlier releases from the history
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - name: Install the proxies that the end-to-end tests run
         if: startsWith(matrix.target, 'e2e')
@@ -84,7 +84,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - run: make test GOTEST="go run ./internal/tools/slowest"
 
@@ -102,7 +102,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - run: make optimized
       - run: bin/sqsload bench --server bin/sqsgate --only backlogs --backlog-scale ${{ matrix.scale }}

@@ -3,8 +3,7 @@ package entry
 import (
 	"log/slog"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 const (
@@ -56,7 +55,7 @@ func Split(name string) (topic, queue string) {
 }
 
 // NewConsumer returns a consumer name that has never been used.
-func NewConsumer() string { return consumerPrefix + uuid.NewString() }
+func NewConsumer() string { return consumerPrefix + uuid.NewV4().String() }
 
 // IsConsumer reports whether a consumer belongs to an SNS topic or subscription.
 func IsConsumer(consumer string) bool { return strings.HasPrefix(consumer, consumerPrefix) }
