@@ -38,9 +38,27 @@ func (s *source) decode(raw json.RawMessage) error {
 		return s.check()
 	}
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return fmt.Errorf("%.100s cannot be a JSON %s", cmp.Or(wrong.Field, "it"), wrong.Value)
+		return fmt.Errorf("%.100s cannot be a JSON %s", cmp.Or(mistypedMember(raw, wrong), "it"), wrong.Value)
 	}
 	return fmt.Errorf("%.100s", strings.TrimPrefix(err.Error(), "json: "))
+}
+
+// mistypedMember returns the member of a statement that has caused an error, or "" if the statement is no object. The
+// error's own path begins below that member if it comes from an UnmarshalJSON method.
+func mistypedMember(raw json.RawMessage, cause *json.UnmarshalTypeError) string {
+	var members map[string]json.RawMessage
+	if json.Unmarshal(raw, &members) != nil {
+		return ""
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		alone, _ := json.Marshal(map[string]json.RawMessage{name: members[name]}) // It has just been parsed.
+		err := json.Unmarshal(alone, new(source))
+		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Value == cause.Value {
+			return name
+		}
+	}
+	return ""
 }
 
 func (s *source) check() error {
