@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsgate/internal/testing/testcheck"
 )
@@ -25,13 +27,19 @@ func TestGatewayExitsAfterARestore(t *testing.T) {
 	testcheck.Must(t, os.CopyFS(snapshot, os.DirFS(d.dataDir)))
 	d.StartTopicd()
 	d.awaitReady(t)
-	q.Send("lost")
+
+	// A gateway notices only the loss of data that it has seen, so the message goes through the one that must exit.
+	gateway := d.proc(&d.gateway)
+	direct := sqs.New(d.SQS(t).Options(), func(o *sqs.Options) {
+		o.HTTPClient = http.DefaultClient
+		o.BaseEndpoint = aws.String("http://" + gateway.addr.SQS)
+	})
+	succeed(direct.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: q.URL, MessageBody: aws.String("lost")}))(t)
 
 	d.KillTopicd()
 	testcheck.Must(t, os.RemoveAll(d.dataDir))
 	testcheck.Must(t, os.CopyFS(d.dataDir, os.DirFS(snapshot)))
 	d.StartTopicd()
-	gateway := d.proc(&d.gateway)
 	select {
 	case <-gateway.exited:
 	case <-time.After(handOffTimeout):
