@@ -67,8 +67,7 @@ func (m *queueSink) write(ctx context.Context, batch []move, records map[int64]y
 			list[i].Tried = uint64(list[i].Number) <= tried
 		}
 		err := m.writers.write(ctx, topic, list, size)
-		var no *partition.RejectedError
-		if errors.As(err, &no) {
+		if no, ok := errors.AsType[*partition.RejectedError](err); ok {
 			at := slices.IndexFunc(batch, func(v move) bool { return v.sequence == uint64(no.Number) })
 			done = at + 1
 

@@ -95,8 +95,7 @@ func viaQuery[In, Out, In1, Out1 any](ctx context.Context, in *In, do func(conte
 		return nil, fmt.Errorf("converting %s: %w", raw, err)
 	}
 	got, err := do(ctx, &older)
-	var failed awserr.Error
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[awserr.Error](err); ok {
 		return nil, &smithy.GenericAPIError{Code: failed.Code(), Message: failed.Message()}
 	}
 	if err != nil {

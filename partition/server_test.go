@@ -161,8 +161,7 @@ func (s *scripted) DescribeTopic(context.Context, *Ydb_Topic.DescribeTopicReques
 
 func (s *scripted) StreamWrite(stream Ydb_Topic_V1.TopicService_StreamWriteServer) error {
 	err := s.serveWrite(stream)
-	var known ydbError
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[ydbError](err); ok {
 		return stream.Send(&Ydb_Topic.StreamWriteMessage_FromServer{Status: known.code, Issues: known.issues()})
 	}
 	if errors.Is(err, io.EOF) {

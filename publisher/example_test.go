@@ -63,8 +63,7 @@ func ExamplePublisher_Publish_errorCode() {
 	check(err)
 
 	_, err = p.Publish(ctx, publisher.Message{Body: "SQS forbids \x00"})
-	var rejection smithy.APIError
-	if errors.As(err, &rejection) {
+	if rejection, ok := errors.AsType[smithy.APIError](err); ok {
 		fmt.Println(rejection.ErrorCode())
 	}
 	// Output: InvalidMessageContents

@@ -78,8 +78,7 @@ func permanent(err error) bool {
 }
 
 func throttled(err error) bool {
-	var limit *types.OverLimit
-	if errors.As(err, &limit) {
+	if _, ok := errors.AsType[*types.OverLimit](err); ok {
 		return true
 	}
 	var coded interface{ ErrorCode() string }

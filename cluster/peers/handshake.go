@@ -136,8 +136,7 @@ func check(conn io.ReadWriter, o *Options, role string, client, server []byte) e
 
 // abortHandshake sends the reason for a rejection to the other side, and returns err.
 func abortHandshake(conn io.Writer, err error) error {
-	var rejected *RejectedError
-	if errors.As(err, &rejected) {
+	if rejected, ok := errors.AsType[*RejectedError](err); ok {
 		_, _ = writeMessage(conn, &proof{Reason: rejected.Reason, Rejection: rejected.Text}) // best effort
 	}
 	return err

@@ -168,8 +168,7 @@ func FuzzAccessPolicy(f *testing.F) {
 		// Changing an accepted policy either keeps it valid or exceeds a limit.
 		changed, err := AddStatement(policy, queueARN, permission("fuzzed-label", 1, "*"))
 		if err != nil {
-			var rejected *Error
-			if !errors.As(err, &rejected) {
+			if _, ok := errors.AsType[*Error](err); !ok {
 				t.Fatal(err)
 			}
 			return

@@ -12,8 +12,7 @@ import (
 // reason extracts the cluster's or the transport's error from an SDK error. It drops the SDK's
 // stack trace and retry history, so the same failure always has the same text.
 func reason(err error) error {
-	var rejected *loginError
-	if errors.As(err, &rejected) {
+	if rejected, ok := errors.AsType[*loginError](err); ok {
 		return rejected
 	}
 	var response interface {

@@ -74,8 +74,7 @@ func Missing(err error) bool {
 // Retryable reports whether a retry of the failed call may succeed: the server was overloaded,
 // restarting or unreachable, or it rejected a token that may soon be refreshed.
 func Retryable(err error) bool {
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return slices.Contains([]Ydb.StatusIds_StatusCode{
 			Ydb.StatusIds_UNAVAILABLE, Ydb.StatusIds_OVERLOADED, Ydb.StatusIds_ABORTED,
 			Ydb.StatusIds_UNDETERMINED, Ydb.StatusIds_BAD_SESSION, Ydb.StatusIds_SESSION_EXPIRED,

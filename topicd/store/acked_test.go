@@ -70,8 +70,7 @@ func whole(t *testing.T, what, log string, files map[string][]byte, acked int64)
 	t.Helper()
 	fsys := disk(t, files)
 	s, err := Open(memOptions(fsys))
-	var corrupt *corruptError
-	if errors.As(err, &corrupt) {
+	if corrupt, ok := errors.AsType[*corruptError](err); ok {
 		if !strings.HasSuffix(corrupt.File, log) {
 			t.Errorf("%s: blames %s: %v", what, corrupt.File, err)
 		}

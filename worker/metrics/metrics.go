@@ -24,8 +24,7 @@ func (r registry) Gauge(name, help string, labels map[string]string) (worker.Gau
 // register registers c and returns it, or returns the identical collector that is already registered.
 func register[C prometheus.Collector](r prometheus.Registerer, c C) (C, error) {
 	err := r.Register(c)
-	var before prometheus.AlreadyRegisteredError
-	if errors.As(err, &before) {
+	if before, ok := errors.AsType[prometheus.AlreadyRegisteredError](err); ok {
 		if same, ok := before.ExistingCollector.(C); ok {
 			return same, nil
 		}

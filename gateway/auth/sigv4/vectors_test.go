@@ -180,8 +180,7 @@ func (c *vector) twoForms() bool {
 }
 
 func detail(err error) string {
-	var bad *Error
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*Error](err); ok {
 		return "\n" + bad.CanonicalRequest + "\n\n" + bad.StringToSign
 	}
 	return ""

@@ -193,8 +193,7 @@ func reason(err error) string {
 	if networkTimeout || errors.Is(err, context.DeadlineExceeded) {
 		return "request timed out"
 	}
-	var wrapped *url.Error
-	if errors.As(err, &wrapped) {
+	if wrapped, ok := errors.AsType[*url.Error](err); ok {
 		err = wrapped.Err
 	}
 	return brief(err.Error())
