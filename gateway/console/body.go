@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -51,7 +53,7 @@ func showBody(b *operator.Body, match string) shownBody {
 	}
 	_, found := human.Find(raw, []byte(match))
 	previewed, _ := human.Find([]byte(previewedText(b.Text, match)), []byte(match))
-	if match == "" {
+	if match == "" && isJSONOrItsStart(previewed) {
 		previewed = human.ReadableJSON(previewed)
 	}
 	shown := shownBody{
@@ -97,4 +99,10 @@ func worthIndenting(text []byte) bool {
 		}
 	}
 	return added > 0
+}
+
+// isJSONOrItsStart reports whether a text is one JSON value, which may be truncated.
+func isJSONOrItsStart(text []byte) bool {
+	err := json.NewDecoder(bytes.NewReader(text)).Decode(new(json.RawMessage))
+	return errors.Is(err, io.ErrUnexpectedEOF) || json.Valid(text)
 }
