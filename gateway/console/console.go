@@ -36,6 +36,7 @@ type Console struct {
 	templates      map[string]*template.Template
 	sessions       *sessions
 	sampler        *sampler
+	posts          recentPosts
 	slots, exports chan struct{}
 }
 
@@ -167,6 +168,7 @@ func (c *Console) admit(w http.ResponseWriter, r *http.Request, slots chan struc
 	case slots <- struct{}{}:
 		return p
 	case <-time.After(viewTimeout):
+		w.Header().Set(busyHeader, "true")
 		c.fail(w, r, p, &failure{http.StatusServiceUnavailable, "The console is busy", "Too many requests are in flight."})
 		return nil
 	}

@@ -47,6 +47,9 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions m
 	case actions[name] == nil:
 		c.fail(w, r, p, invalid("This page has no action %.64q.", name))
 		return true
+	case c.posts.repeats(r.Header.Get(postHeader)): // forms.js takes any response that is no page for a lost one.
+		http.Error(w, "This request has arrived before.", http.StatusConflict)
+		return true
 	}
 
 	ctx, cancel := context.WithTimeout(r.Context(), actionTimeout)
@@ -65,7 +68,11 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions m
 		if strings.Contains(next, "?") {
 			separator = "&"
 		}
-		redirect(w, r, next+separator+"done="+url.QueryEscape(done), http.StatusSeeOther)
+		status := http.StatusSeeOther
+		if r.Header.Get(postHeader) != "" { // fetch would follow a redirect, so the page would load twice.
+			status = http.StatusNoContent
+		}
+		redirect(w, r, next+separator+"done="+url.QueryEscape(done), status)
 		return true
 	}
 

@@ -130,8 +130,13 @@
     const body = new URLSearchParams(new FormData(form, submitter));
     const drafts = draftsBeside(form);
     if (drafts.length) body.set("drafts", JSON.stringify(drafts));
-    const response = await fetch(form.action, { method: "POST", body, signal: AbortSignal.timeout(120000) }).catch(() => null);
-    if (response?.redirected) return leave(() => location.assign(response.url));
+    const headers = { "X-Post-Id": crypto.getRandomValues(new Uint32Array(4)).join("-") };
+    const response = await fetch(form.action, { method: "POST", headers, body, signal: AbortSignal.timeout(120000) }).catch(() => null);
+    if (response?.status === 204 || response?.redirected) {
+      form.reset(); // After Back, the browser would restore the submitted input as unsaved.
+      return leave(() => location.assign(new URL(response.headers.get("Location") ?? "", response.url)));
+    }
+    if (response?.headers.has("X-Console-Busy")) return fail("Nothing was changed, because the console is busy. Try again.");
     if ([401, 403, 413].includes(response?.status)) return fail(`Nothing was changed, because the request was ${response.status === 413 ? "too large" : "not authorized"}.`);
 
     const html = await response?.text().catch(() => "") ?? "";
