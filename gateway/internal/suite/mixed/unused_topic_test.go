@@ -3,6 +3,7 @@ package mixed_test
 import (
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -97,5 +98,33 @@ func TestConcurrentDeletionsDropOnlyOurTopic(t *testing.T) {
 		deleting.Wait()
 		s.WantNoYDBTopic("/local/ours")
 		s.WantConsumers("/local/theirs")
+	})
+}
+
+func TestTopicGoesAfterAFailedDropOnceItsOtherConsumerHasLeft(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateQueue("t", nil)
+		s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/t", AddConsumers: []*Ydb_Topic.Consumer{{Name: "app"}}})
+
+		// The other consumer leaves after the gateway has seen it.
+		var delayed, failed atomic.Bool
+		failDrop := teststack.FailCalls("DropTopic", "/local/t")
+		s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+			switch {
+			case p.Method == "AlterTopic" && p.Path == "/local/t" && !delayed.Swap(true):
+				return topicd.Fault{Delay: time.Second}
+			case p.Method == "DropTopic" && p.Path == "/local/t" && !failed.Swap(true):
+				return failDrop(p)
+			}
+			return topicd.Fault{}
+		})
+		time.AfterFunc(500*time.Millisecond, func() {
+			s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/t", DropConsumers: []string{"app"}})
+		})
+
+		s.Call("DeleteQueue", object{"QueueUrl": "t"})
+		testcheck.Elapse(time.Minute)
+		s.WantNoYDBTopic("/local/t")
 	})
 }
