@@ -34,6 +34,8 @@ const (
 	// the earlier one to record its settings.
 	startedTogether = time.Minute
 	neighborWait    = 3 * time.Second
+	// droppedInterval is how often a gateway that cannot read another catalog log checks whether it still exists.
+	droppedInterval = 500 * time.Millisecond
 )
 
 // neighbor is the catalog log of another deployment in the database.
@@ -127,9 +129,7 @@ func (g *Gate) checkNeighbor(ctx context.Context, log string, wait time.Duration
 	defer tail.Wait()
 	defer cancel()
 	tail.Go(func() { other.log.Follow(reading) })
-	select {
-	case <-other.log.ReadOnce():
-	case <-reading.Done():
+	if !g.awaitNeighbor(reading, other) {
 		g.warnOfUnreadable(ctx, log, other.log.Ready())
 		return false, nil
 	}
@@ -145,6 +145,25 @@ func (g *Gate) checkNeighbor(ctx context.Context, log string, wait time.Duration
 		}
 	}
 	return false, check(reading, other)
+}
+
+// awaitNeighbor reports whether another catalog log could be read before ctx ended. It does not wait for a log that has
+// been dropped since the search, which would delay this gateway's start.
+func (g *Gate) awaitNeighbor(ctx context.Context, other *Gate) bool {
+	for {
+		select {
+		case <-other.log.ReadOnce():
+			return true
+		case <-ctx.Done():
+			return false
+		case <-time.After(droppedInterval):
+		}
+
+		// The reader's "not found" may be a failed lookup, so only the directory can tell.
+		if listed, err := g.server.ListedAs(ctx, other.log.Topic(), scheme.IsTopic); err == nil && !listed {
+			return false
+		}
+	}
 }
 
 // openNeighbor returns a Gate on a read-only replica of another catalog log. The caller must follow that log.
