@@ -103,6 +103,9 @@ func worthIndenting(text []byte) bool {
 
 // isJSONOrItsStart reports whether a text is one JSON value, which may be truncated.
 func isJSONOrItsStart(text []byte) bool {
+	if json.Valid(text) {
+		return true
+	}
 	err := json.NewDecoder(bytes.NewReader(text)).Decode(new(json.RawMessage))
-	return errors.Is(err, io.ErrUnexpectedEOF) || json.Valid(text)
+	return errors.Is(err, io.ErrUnexpectedEOF)
 }
