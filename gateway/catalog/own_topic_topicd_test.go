@@ -276,3 +276,27 @@ func TestTopicThatReplacesARememberedOneIsForeign(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyConsumersThatAGatewayAddsAreMarked(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(func(o *catalog.Options) { o.AutoCreateConsumer = true })
+		s.createWith(c, "q@first", nil)
+		s.addConsumer("/local/q", "app")
+		s.createWith(c, "q@app", nil)
+		s.createWith(c, "q@joins", nil)
+		s.createWith(c, snsentry.Topic("feed"), attributes{"YdbTopic": "q"})
+		_, err := c.Get(s.ctx(), "q@named")
+		testcheck.Must(t, err)
+		testcheck.Must(t, s.setting(c, unread, "1209600")())
+
+		consumers := s.describe("/local/q").GetConsumers()
+		for _, described := range consumers {
+			if marked := ydb.AddedByGateway(described); marked != (described.GetName() != "app") {
+				t.Errorf("the consumer %s is marked: %v", described.GetName(), marked)
+			}
+		}
+		if len(consumers) != 6 {
+			t.Errorf("the topic has the consumers %v, want six", consumers)
+		}
+	}, topicd.Profile251, topicd.ProfileMain)
+}

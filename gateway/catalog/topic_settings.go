@@ -119,7 +119,7 @@ func (s settings) wanted(topic string, n need) *ydb.WantedTopic {
 	if !s.speedAsked {
 		speeds = append(speeds, 0)
 	}
-	return &ydb.WantedTopic{Request: s.request(topic), Consumer: n.consumer, Speeds: speeds, Keeps: n.keeps()}
+	return &ydb.WantedTopic{Request: s.request(topic), Consumer: n.consumer, ConsumerAttributes: ydb.GatewayMark(), Speeds: speeds, Keeps: n.keeps()}
 }
 
 func (s settings) request(topic string) *Ydb_Topic.CreateTopicRequest {

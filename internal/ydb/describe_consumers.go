@@ -27,6 +27,23 @@ func ConsumerOf(topic *Ydb_Topic.DescribeTopicResult, name string) *Ydb_Topic.Co
 	return nil
 }
 
+// A gateway marks the consumers that it adds with this value of the only consumer attribute that YDB stores without
+// interpreting it. The value is "SQSG" as a 32-bit number. It must never be altered, because YDB resets the offsets of a
+// consumer whose version changes.
+const (
+	versionAttribute = "_version"
+	gatewayVersion   = "1397838663"
+)
+
+// GatewayMark returns the attributes of a consumer that a gateway adds for a queue or an SNS topic.
+func GatewayMark() map[string]string { return map[string]string{versionAttribute: gatewayVersion} }
+
+// AddedByGateway reports whether a gateway has added c for a queue or an SNS topic, which would lose the messages that
+// anyone else commits with c. It misses the queues that were created before consumers were marked. c may be nil.
+func AddedByGateway(c *Ydb_Topic.Consumer) bool {
+	return c.GetAttributes()[versionAttribute] == gatewayVersion
+}
+
 // KeptUnread returns how long the topic is certain to keep the messages that a consumer has not committed.
 func KeptUnread(t *Ydb_Topic.DescribeTopicResult, consumer string) time.Duration {
 	described := ConsumerOf(t, consumer)

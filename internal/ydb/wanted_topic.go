@@ -57,8 +57,10 @@ type WantedTopic struct {
 	// may raise.
 	Request  *Ydb_Topic.CreateTopicRequest
 	Consumer string
-	Speeds   []int64 // write speed and burst per partition, in bytes per second; 0 is the server's default
-	Keeps    []Keep
+	// ConsumerAttributes may be nil.
+	ConsumerAttributes map[string]string
+	Speeds             []int64 // write speed and burst per partition, in bytes per second; 0 is the server's default
+	Keeps              []Keep
 }
 
 // topicChoice is one combination of the alternative settings.
@@ -113,7 +115,7 @@ func (t *WantedTopic) alter(c topicChoice) *Ydb_Topic.AlterTopicRequest {
 }
 
 func (t *WantedTopic) consumer(k Keep) *Ydb_Topic.Consumer {
-	c := &Ydb_Topic.Consumer{Name: t.Consumer, Important: k.Important}
+	c := &Ydb_Topic.Consumer{Name: t.Consumer, Important: k.Important, Attributes: t.ConsumerAttributes}
 	if k.Availability > 0 {
 		c.AvailabilityPeriod = durationpb.New(k.Availability)
 	}
