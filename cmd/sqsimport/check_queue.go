@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 
 	"sqsgate/cmd/internal/migrate"
@@ -15,12 +16,16 @@ import (
 // errUnmovable marks a queue whose messages would not arrive as they are, or not only in that queue.
 var errUnmovable = errors.New("its messages stay at the source")
 
-// checkMovable returns errUnmovable with the reason, if there is one. It receives no message.
+// checkMovable returns errUnmovable with the reason, if there is one, and sets m.maxBytes. It receives no message.
 func (m *move) checkMovable(ctx context.Context, out io.Writer) error {
 	attributes, err := m.target.settings(ctx, m.target.urls[m.name])
 	if err != nil {
 		return err
 	}
+	if m.target.kind == sqsgateWithShards {
+		m.maxBytes, _ = strconv.Atoi(attributes[api.AttrMaximumMessageSize]) // 0 if it is missing
+	}
+
 	if migrate.IsReceiveOnly(m.name, attributes) {
 		return fmt.Errorf("%w, because the target's queue only receives", errUnmovable)
 	}

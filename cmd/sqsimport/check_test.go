@@ -107,7 +107,7 @@ func TestMoveWithinOneTopicIsRejected(t *testing.T) {
 	to := newServerWith(t, options)
 	from.create("q", nil)
 	from.sendBody("q", "m1")
-	to.before.Store(new(func(action string) bool { return action != "SendMessage" })) // a move would never end
+	to.before.Store(new(func(action string) bool { return !isSend(action) })) // a move would never end
 
 	_, _, err := moveMessages(t.Context(), from, to)
 	wantError(t, err, "reads the same topic")

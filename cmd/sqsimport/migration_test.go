@@ -71,7 +71,7 @@ func (s *simulation) Do(r *http.Request) (*http.Response, error) {
 	response := httptest.NewRecorder()
 	var request struct {
 		QueueURL, MessageBody string
-		Entries               []object
+		Entries               []struct{ ID, MessageBody string }
 	}
 	if json.NewDecoder(r.Body).Decode(&request) != nil { // SNS
 		response.WriteHeader(http.StatusBadRequest)
@@ -93,16 +93,29 @@ func (s *simulation) Do(r *http.Request) (*http.Response, error) {
 	case "source DeleteMessageBatch":
 		q.deleted += len(request.Entries)
 	case "target SendMessage":
-		if len(q.arrived) == 0 {
-			s.firstSend[request.QueueURL] = time.Now()
+		s.store(request.QueueURL, request.MessageBody)
+		s.wait(sendTime)
+	case "target SendMessageBatch":
+		var successful []object
+		for _, entry := range request.Entries {
+			s.store(request.QueueURL, entry.MessageBody)
+			successful = append(successful, object{"Id": entry.ID})
 		}
-		number, _ := strconv.Atoi(request.MessageBody) // wantMoved reports another body.
-		q.arrived = append(q.arrived, number)
+		result["Successful"] = successful
 		s.wait(sendTime)
 	}
 
 	err := json.NewEncoder(response).Encode(result)
 	return response.Result(), err
+}
+
+func (s *simulation) store(queue, body string) {
+	q := s.queues[queue]
+	if len(q.arrived) == 0 {
+		s.firstSend[queue] = time.Now()
+	}
+	number, _ := strconv.Atoi(body) // wantMoved reports another body.
+	q.arrived = append(q.arrived, number)
 }
 
 func (s *simulation) receive(q *simulatedQueue) (batch []object) {

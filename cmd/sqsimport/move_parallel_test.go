@@ -37,7 +37,7 @@ func TestFIFOGroupsMoveInParallel(t *testing.T) {
 	defer join()
 	var sends atomic.Int32
 	to.before.Store(new(func(action string) bool {
-		if action == "SendMessage" {
+		if isSend(action) {
 			if sends.Add(1) > 1 {
 				join()
 			}

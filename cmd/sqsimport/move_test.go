@@ -100,6 +100,8 @@ func (s *server) drain(name string) (all []types.Message) {
 	return all
 }
 
+func isSend(action string) bool { return strings.HasPrefix(action, "SendMessage") }
+
 func moveMessages(ctx context.Context, from, to *server) (stdout, stderr string, err error) {
 	var out, errOut bytes.Buffer
 	err = run(ctx, &migrate.Flags{Source: from.url, Messages: true, To: to.url}, &out, &errOut)
@@ -165,7 +167,7 @@ func TestInterruptedMoveKeepsFIFOOrder(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	to.before.Store(new(func(action string) bool {
-		if action == "SendMessage" {
+		if isSend(action) {
 			interrupt()
 		}
 		return true
@@ -263,7 +265,7 @@ func TestFailedMovesCreateNoDeadLetters(t *testing.T) {
 		at           *server
 		denied, want string
 	}{{from, "SetQueueAttributes", "nothing was moved"}, {to, "SendMessage", "stay at the source"}} {
-		c.at.before.Store(new(func(action string) bool { return action != c.denied }))
+		c.at.before.Store(new(func(action string) bool { return !strings.HasPrefix(action, c.denied) }))
 		if _, _, err := moveMessages(t.Context(), from, to); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("without %s: %v", c.denied, err)
 		}

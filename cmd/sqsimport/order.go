@@ -60,7 +60,7 @@ type orderCheck struct {
 	name   string
 	// earlier is the record at the start of this run. Its copies are the surplus that the target had then.
 	earlier moveRecord
-	// sends counts the sends that the target may have stored. inDoubt means that it may still store one.
+	// sends counts the messages that the target may have stored. inDoubt means that it may still store one.
 	sends   atomic.Int64
 	inDoubt atomic.Bool
 }
@@ -100,14 +100,14 @@ func (m *move) beginOrderCheck(ctx context.Context) (*orderCheck, error) {
 	return c, nil
 }
 
-// noteSend records the result of a send.
-func (c *orderCheck) noteSend(err error) {
-	if isRejection(err) {
+// noteSend records the result of a message's sends. c may be nil.
+func (c *orderCheck) noteSend(d *delivery) {
+	if c == nil || (!d.confirmed && d.failure == nil) {
 		return
 	}
 
 	c.sends.Add(1)
-	if c.target.isInconclusive(err) && !isTransient(err) {
+	if !d.confirmed && c.target.mayStillStore(d.failure) {
 		c.inDoubt.Store(true)
 	}
 }

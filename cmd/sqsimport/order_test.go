@@ -95,9 +95,8 @@ func TestSendBetweenTwoRunsStopsTheSecond(t *testing.T) {
 	from, to := newFIFOServers(t, 2)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	var sends atomic.Int32
 	to.before.Store(new(func(action string) bool {
-		if action == "SendMessage" && sends.Add(1) == 2 {
+		if isSend(action) {
 			interrupt()
 		}
 		return true
@@ -121,24 +120,29 @@ func TestSendBetweenTwoRunsStopsTheSecond(t *testing.T) {
 func TestFailedSendHidesNoOtherSender(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
+		batchStatus  int
 		status       int
 		code         string
 		withProducer error
 	}{
-		{http.StatusForbidden, "AccessDenied", errWouldReorder},
-		{http.StatusTooManyRequests, "TooManyRequests", errWouldReorder},
-		{http.StatusHTTPVersionNotSupported, "Unavailable", errReordered}, // The SDK does not retry this outage.
+		{http.StatusForbidden, http.StatusForbidden, "AccessDenied", errWouldReorder},
+		{http.StatusTooManyRequests, http.StatusTooManyRequests, "TooManyRequests", errWouldReorder},
+		{http.StatusBadGateway, http.StatusForbidden, "Mixed", errReordered},
+		{http.StatusForbidden, http.StatusHTTPVersionNotSupported, "Unavailable", errReordered}, // The SDK does not retry this outage.
 	} {
 		for producer, want := range map[bool]error{false: nil, true: c.withProducer} {
 			t.Run(fmt.Sprint(c.code, producer), func(t *testing.T) {
 				t.Parallel()
-				from, to := newFIFOServers(t, 3)
+				from, to := newFIFOServers(t, 13)
 				var sends atomic.Int32
 				_, _, err := moveMessages(t.Context(), from, to.filtered(func(action, _ string) (int, string) {
-					if action == "SendMessage" && sends.Add(1) > 1 {
-						return c.status, `{"__type":"` + c.code + `"}`
+					switch {
+					case !isSend(action) || sends.Add(1) == 1:
+						return 0, ""
+					case action == "SendMessageBatch":
+						return c.batchStatus, `{"__type":"` + c.code + `"}`
 					}
-					return 0, ""
+					return c.status, `{"__type":"` + c.code + `"}`
 				}))
 				wantError(t, err, c.code)
 
@@ -229,7 +233,7 @@ func TestResentMessagesAreNotAnotherSenders(t *testing.T) {
 	from, to := newStub(t, queue), newServer(t, "")
 	var during atomic.Bool
 	to.before.Store(new(func(action string) bool {
-		if action == "SendMessage" && !during.Swap(true) {
+		if isSend(action) && !during.Swap(true) {
 			to.wantMovedTag("0 planned:0 copies:80") // The stub reports no counts.
 		}
 		return true

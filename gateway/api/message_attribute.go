@@ -8,8 +8,9 @@ import (
 // TraceHeader is the one system attribute a send may have.
 const TraceHeader = "AWSTraceHeader"
 
-func checkAttributes(attributes []Attribute) error {
-	if err := limits.CheckAttributeCount(len(attributes)); err != nil {
+func checkAttributes(attributes []Attribute, migration bool) error {
+	exempt := migration && len(attributes) <= MaxMigratedAttributes
+	if err := limits.CheckAttributeCount(len(attributes)); err != nil && !exempt {
 		return invalidParameter(err)
 	}
 	for i := range attributes {

@@ -18,6 +18,7 @@ type SendRules struct {
 	FIFO         bool
 	ContentBased bool // ContentBasedDeduplication
 	MaxBytes     int  // MaximumMessageSize
+	Migration    bool // the request has the MigrationHeader
 }
 
 // Size returns the size of a message as SQS counts it: the body, and the names, data types and
@@ -49,7 +50,7 @@ func CheckSend(e *SendEntry, r SendRules, batch bool) error {
 	if err := checkDelay(e.Delay, r.FIFO); err != nil {
 		return err
 	}
-	if err := checkAttributes(e.Attributes); err != nil {
+	if err := checkAttributes(e.Attributes, r.Migration); err != nil {
 		return err
 	}
 	if err := checkSystemAttributes(e.SystemAttributes); err != nil {

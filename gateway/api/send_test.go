@@ -123,7 +123,7 @@ func TestCheckAttributes(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			kind, text := kindOf(t, checkAttributes(tt.attributes))
+			kind, text := kindOf(t, checkAttributes(tt.attributes, false))
 			switch {
 			case tt.text == "" && text != "":
 				t.Errorf("refused: %s", text)
