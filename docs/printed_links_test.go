@@ -45,6 +45,7 @@ var releasedLinks = []string{
 	"queues.md#attributes",
 	"queues.md#splits",
 	"runbooks.md#a-poison-message",
+	"security-reference.md#proxies",
 	"security.md",
 	"security.md#renew-a-certificate",
 	"sns.md",

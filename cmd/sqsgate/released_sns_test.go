@@ -34,6 +34,8 @@ type (
 		// Deliveries holds the publications that each subscribed queue must get, in order. Some of them
 		// had not been delivered when the release stopped.
 		Deliveries map[string][]string
+		// UnderReplacedFilter holds the deliveries that only a former filter has matched. They are not in Publications.
+		UnderReplacedFilter []string
 	}
 	// releasedExchange is a form-encoded request and the release's XML response.
 	releasedExchange struct{ Request, Response string }
@@ -138,7 +140,14 @@ func (g *embeddedGateway) checkNewPublications(want releasedTopics) {
 	for _, e := range want.Publications {
 		g.callSNS(e.Request)
 	}
-	g.checkDeliveries(want)
+
+	repeated := releasedTopics{Deliveries: map[string][]string{}}
+	for name, bodies := range want.Deliveries {
+		repeated.Deliveries[name] = slices.DeleteFunc(slices.Clone(bodies), func(body string) bool {
+			return slices.Contains(want.UnderReplacedFilter, body)
+		})
+	}
+	g.checkDeliveries(repeated)
 }
 
 func (g *embeddedGateway) checkDeliveries(want releasedTopics) {

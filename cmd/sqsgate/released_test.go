@@ -78,6 +78,7 @@ var releases = []struct {
 	{commit: "18ef2049", level: 8, validHandles: true},
 	{commit: "fcfbfd46", level: 8, validHandles: true},
 	{commit: "589fc65c", level: 8, validHandles: true},
+	{commit: "69d86edf", level: 8, validHandles: true},
 }
 
 // TestReleasedData serves a data directory that a released binary wrote. Virtual time starts when it

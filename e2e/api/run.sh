@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 apidiff=$(realpath "$1")
-release=589fc65c
+release=69d86edf
 module=$(go list -m)
 
 # The manual shows these names of package codec, or needs them to call those that it shows. The others are the server's.
@@ -41,7 +41,7 @@ compare() {
 }
 
 compare publisher '^- '
-compare worker '^- ' '^- Options\.Registerer: removed$'
+compare worker '^- '
 compare topicclient '^- '
 compare codec "^- [(*]*($shown)[).:]"
 exit $status

@@ -121,6 +121,9 @@ func (w *writer) fillAll(prefix string) {
 	w.call("SetQueueAttributes", prefix+"-scoped.fifo", object{"Attributes": object{"DeduplicationScope": "messageGroup"}}, nil)
 	w.send(prefix+"-scoped.fifo", "visible", object{"MessageDeduplicationId": "shared"})
 	w.send(prefix+"-scoped.fifo", "visible", object{"MessageDeduplicationId": "shared"})
+	w.create(prefix+"-permitted", object{}) // AddPermission writes a conditional record.
+	w.call("AddPermission", prefix+"-permitted", object{"Label": "senders", "AWSAccountIds": []string{"111122223333"}, "Actions": []string{"SendMessage"}}, nil)
+	w.send(prefix+"-permitted", "visible", object{})
 	w.create(prefix+"-purged", object{})
 	w.send(prefix+"-purged", "deleted", object{})
 	w.call("PurgeQueue", prefix+"-purged", object{}, nil)

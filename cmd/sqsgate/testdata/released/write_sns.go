@@ -17,6 +17,7 @@ type (
 	fanOut struct {
 		Queries, Publications []exchange
 		Deliveries            map[string][]string
+		UnderReplacedFilter   []string
 	}
 	exchange struct{ Request, Response string }
 )
@@ -42,16 +43,21 @@ func (w *writer) fillTopic(prefix, suffix string) (slow string) {
 	w.create(all, object{})
 	w.slowQueue(slow)
 	w.sns("Unsubscribe", "SubscriptionArn", subscribe(prefix+suffix))
-	for _, arn := range []string{
-		subscribe(all, "RedrivePolicy", `{"deadLetterTargetArn":"`+queueARN+prefix+"-dlq"+suffix+`"}`),
-		subscribe(slow, append(filter, "RawMessageDelivery", "true")...),
-	} {
+	unfiltered := subscribe(all, "RedrivePolicy", `{"deadLetterTargetArn":"`+queueARN+prefix+"-dlq"+suffix+`"}`)
+	filtered := subscribe(slow, append(filter, "RawMessageDelivery", "true")...)
+	for _, arn := range []string{unfiltered, filtered} {
 		w.SNS.Queries = append(w.SNS.Queries, w.sns("GetSubscriptionAttributes", "SubscriptionArn", arn))
 	}
 	w.SNS.Queries = append(w.SNS.Queries, w.sns("GetTopicAttributes", "TopicArn", topic),
 		w.sns("ListSubscriptionsByTopic", "TopicArn", topic), w.sns("ListTagsForResource", "ResourceArn", topic))
 
-	for n, color := range []string{"red", "blue", "red", "red", "blue", "red"} {
+	// The filter changes for one publication, so that the backlog needs replaced filters.
+	filters := []string{"red", "red", "red", "red", "red", "red", "blue", "red"}
+	for n, color := range []string{"red", "blue", "red", "red", "blue", "red", "blue", "blue"} {
+		if n > 0 && filters[n] != filters[n-1] {
+			policy := fmt.Sprintf(`{"color":[%q]}`, filters[n])
+			w.sns("SetSubscriptionAttributes", "SubscriptionArn", filtered, "AttributeName", "FilterPolicy", "AttributeValue", policy)
+		}
 		body := fmt.Sprintf(`{"color":%q,"n":%d,"topic":%q}`, color, n, topic)
 		if n == 3 || n == 4 { // Large publications are delivered in blocks.
 			body += strings.Repeat(" ", 5<<10)
@@ -61,9 +67,14 @@ func (w *writer) fillTopic(prefix, suffix string) (slow string) {
 		if suffix != "" {
 			params = append(params, "MessageGroupId", "group", "MessageDeduplicationId", fmt.Sprint("id-", n))
 		}
-		w.SNS.Publications = append(w.SNS.Publications, w.sns("Publish", params...))
+		published := w.sns("Publish", params...)
+		if filters[n] == "red" {
+			w.SNS.Publications = append(w.SNS.Publications, published)
+		} else {
+			w.SNS.UnderReplacedFilter = append(w.SNS.UnderReplacedFilter, body)
+		}
 		w.SNS.Deliveries[all] = append(w.SNS.Deliveries[all], body)
-		if color == "red" {
+		if color == filters[n] {
 			w.SNS.Deliveries[slow] = append(w.SNS.Deliveries[slow], body)
 		}
 		if n == 0 {
