@@ -25,7 +25,13 @@ func TestLoad(t *testing.T) {
 	events := filepath.Join(t.TempDir(), "events.jsonl")
 	testcheck.Must(t, os.WriteFile(events, []byte(`{"items":[`+strings.Repeat(`{"city":"Zürich"},`, 50)+"{}]}\r\n{}"), 0o600))
 
+	messages := filepath.Join(t.TempDir(), "messages.jsonl")
+	const message = `{"body":{"text":"paid"},"trace_header":"Root=1","deduplication_id":"d",` +
+		`"attributes":[{"name":"city","value":"Zürich"},{"name":"raw","type":"Binary.png","value":"AP8="}]}`
+	testcheck.Must(t, os.WriteFile(messages, []byte(message+"\n"+`{"body":{"text":"plain"}}`), 0o600))
+
 	scenarios := map[string][]string{
+		"attributes":       {"--scenario=mixed", "--fifo", "--groups=20", "--message-file=" + messages, "--topic-share=50%", "--topic-codecs=zstd"},
 		"topic share":      {"--scenario=cycle-batch", "--fifo", "--groups=20", "--body-file=" + events, "--topic-share=50%", "--topic-codecs=zstd,gzip"},
 		"send":             {"--scenario=send"},
 		"send-batch":       {"--scenario=send-batch"},

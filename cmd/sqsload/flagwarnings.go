@@ -35,8 +35,10 @@ func printFlagWarnings(out io.Writer, line *kong.Context) {
 }
 
 func (f *loadFlags) flagWarnings(given map[string]bool) (out []string) {
-	if given["body"] && given["body-file"] {
-		out = append(out, "--body has no effect with --body-file")
+	for _, name := range []string{"body-file", "message-file"} {
+		if given["body"] && given[name] {
+			out = append(out, "--body has no effect with --"+name)
+		}
 	}
 	if f.Scenario != load.Send && f.Scenario != load.SendBatch {
 		return out

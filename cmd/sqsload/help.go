@@ -60,7 +60,7 @@ With --target, the highest count runs first, and shows what a message costs. Low
 	sqsload scale --endpoint http://127.0.0.1:9324 --fifo --target 1500
 	sqsload scale --endpoint 127.0.0.1:9324 --fifo --skew 0.8 --target 1500
 	sqsload scale --endpoint 127.0.0.1:9324 --topic grpc://127.0.0.1:2136/local \
-	  --scenario cycle-batch --target 3000 --body-file events.jsonl \
+	  --scenario cycle-batch --target 3000 --message-file events.jsonl \
 	  --topic-share 100% --topic-codecs zstd`
 }
 

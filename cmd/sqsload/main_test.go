@@ -40,6 +40,7 @@ func TestUsage(t *testing.T) {
 		"scaling --server=/bin/false --fail-on-miss":                       "with --rate",
 		"run --endpoint=http://127.0.0.1:1 --topic-share=50":               "want 0% to 100%",
 		"run --endpoint=http://127.0.0.1:1 --body-file=" + os.DevNull:      "has no messages",
+		"run --endpoint=http://127.0.0.1:1 --message-file=" + os.DevNull:   "has no messages",
 		"scale --endpoint=http://127.0.0.1:1 --partitions=2,0":             "want at least 1, not 0",
 		"scale --endpoint=http://127.0.0.1:1 --target=5 --topic-writers=2": "with --topic-share",
 		"compare --scenario=mixed":                                         "does not use the Topic API",

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,7 +36,8 @@ type loadFlags struct {
 	Scenario    load.Scenario `group:"load" enum:"send,send-batch,cycle,cycle-batch,drain,backlog,hotkey,mixed" default:"cycle" help:"Operation that each connection repeats; see the scenarios above."`
 	Connections int           `group:"load" default:"0" help:"Number of connections. Each has one request in flight. 0 means 64, and a load with a rate adds what it needs, up to 1024."`
 	Body        sizes         `group:"load" default:"1KiB" help:"Message body size, or a range such as 100B..64KiB. Sizes in a range are distributed log-uniformly."`
-	BodyFile    bodyFile      `group:"load" placeholder:"FILE" help:"File with one JSON message body on each line, to send instead of random letters. A header of about 55 bytes overwrites the start of each body."`
+	BodyFile    bodyFile      `group:"load" xor:"file" placeholder:"FILE" help:"File with one JSON message body on each line, to send instead of random letters. A header of about 55 bytes overwrites the start of each body."`
+	MessageFile messageFile   `group:"load" xor:"file" placeholder:"FILE" help:"Like --body-file, but each line has a body and its attributes, as 'sqsgate peek --json' prints them."`
 	Duration    time.Duration `group:"load" default:"10s" help:"Duration of the measurement. The drain scenario ends earlier if the queue is empty."`
 	Warmup      time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before the measurement."`
 	Rate        float64       `group:"load" default:"0" help:"Target operations per second over all connections of this process. The schedule does not wait for slow responses. 0 means as fast as possible."`
@@ -78,7 +80,7 @@ func (f *loadFlags) options(at string) (load.Options, error) {
 		Connections: f.Connections,
 		BodyBytes:   f.Body.maxBytes,
 		BodyLeast:   f.Body.minBytes,
-		Lines:       f.BodyFile.lines,
+		Lines:       slices.Concat(f.BodyFile.lines, f.MessageFile.lines), // at most one is given
 		Warmup:      f.Warmup,
 		Duration:    f.Duration,
 		Rate:        f.Rate,

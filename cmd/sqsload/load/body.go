@@ -29,8 +29,8 @@ const bodyPrefix = "sqsload/"
 type bodies struct {
 	prefix []byte // includes the run's name
 	filler []byte
-	sizes  []int    // selected by the message's ID
-	lines  [][]byte // if there are any, they replace filler and sizes
+	sizes  []int // selected by the message's ID
+	lines  lines // if there are any, they replace filler and sizes
 }
 
 const (
@@ -73,9 +73,9 @@ func (b *bodies) afterHeader(id ledger.ID, headerBytes int) []byte {
 		return b.filler[fillerOffset(id):][:max(b.size(id)-headerBytes, 0)]
 	}
 
-	line := b.lines[evenly(uint64(id.Producer)*7919+uint64(id.Seq), uint64(len(b.lines)))]
+	line := b.lines.of(id).Body
 	rest := line[min(headerBytes, len(line)):]
-	for len(rest) > 0 && !utf8.RuneStart(rest[0]) { // SQS accepts no partial character.
+	for skipped := 1; skipped < utf8.UTFMax && len(rest) > 0 && !utf8.RuneStart(rest[0]); skipped++ { // SQS accepts no partial character.
 		rest = rest[1:]
 	}
 	return rest

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"sqsgate/cmd/sqsload/internal/ledger"
+	"sqsgate/cmd/sqsload/internal/payload"
 )
 
 func someBodies(run string, minBytes, maxBytes int) *bodies {
@@ -71,7 +72,7 @@ func TestSizes(t *testing.T) {
 
 func TestBodiesFromLines(t *testing.T) {
 	b := someBodies("3w5e11264sgsf", minBody, minBody)
-	b.lines = append(jsonLines(), []byte("{}"))
+	b.lines = newLines(append(jsonLines(), payload.Line{Body: []byte("{}")}))
 
 	bySize := map[int]int{}
 	for seq := 1000; seq < 1300; seq++ {
@@ -100,10 +101,10 @@ func TestBodiesFromLines(t *testing.T) {
 
 func TestHeaderCutsNoCharacterInHalf(t *testing.T) {
 	b := someBodies("run", minBody, minBody)
-	b.lines = [][]byte{[]byte(`"` + strings.Repeat("😀", 30) + `"`)}
+	b.lines = newLines([]payload.Line{{Body: []byte(`"` + strings.Repeat("😀", 30) + `"`)}})
 	for _, seq := range []int{1, 10, 100, 1000} {
 		body := b.append(nil, ledger.ID{Seq: seq, Group: -1}, time.UnixMicro(1))
-		if got, _ := b.parse(body); !got.whole || !utf8.Valid(body) || len(body) < len(b.lines[0])-3 {
+		if got, _ := b.parse(body); !got.whole || !utf8.Valid(body) || len(body) < len(b.lines[0].Body)-3 {
 			t.Errorf("the body %q is damaged", body)
 		}
 	}

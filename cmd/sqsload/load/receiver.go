@@ -96,7 +96,7 @@ func (r *run) read(m sqs.Incoming) (parsedBody, bool) {
 	case err != nil || !ours || !r.ledger.Knows(n.id):
 		r.ledger.Foreign()
 		return n, false
-	case !n.whole:
+	case !n.whole || !m.HasAttributes(r.bodies.lines.of(n.id).Attributes):
 		r.ledger.Corrupt(n.id)
 	}
 	return n, true

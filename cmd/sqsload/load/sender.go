@@ -65,17 +65,22 @@ func (w *worker) prepare(due time.Time, n int) {
 		}
 		w.seq++
 		m := sqs.Outgoing{Body: w.cut(func(b []byte) []byte { return w.run.bodies.append(b, id, due) })}
-		m.Escape = len(o.Lines) > 0
+		if len(o.Lines) > 0 {
+			m.Escape = true
+			m.Attributes = w.run.bodies.lines.of(id).encoded
+		}
 		if o.FIFO {
 			m.Group = w.cut(func(b []byte) []byte { return groups.AppendID(b, id.Group) })
-			m.Deduplication = w.cut(func(b []byte) []byte {
-				b = strconv.AppendInt(append(append(b, w.run.name...), '-'), int64(id.Producer), 10)
-				return strconv.AppendInt(append(b, '-'), int64(id.Seq), 10)
-			})
+			m.Deduplication = w.cut(func(b []byte) []byte { return w.run.appendDeduplicationID(b, id) })
 		}
 		w.ids = append(w.ids, id)
 		w.outgoing = append(w.outgoing, m)
 	}
+}
+
+func (r *run) appendDeduplicationID(b []byte, id ledger.ID) []byte {
+	b = strconv.AppendInt(append(append(b, r.name...), '-'), int64(id.Producer), 10)
+	return strconv.AppendInt(append(b, '-'), int64(id.Seq), 10)
 }
 
 func (w *worker) cut(make func([]byte) []byte) []byte {

@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -48,12 +49,16 @@ type TopicWriter interface {
 type TopicMessage struct {
 	Body  []byte
 	Group string // "" is none
+
+	// These are the fields of a topicclient.Message.
+	DeduplicationID            string
+	Attributes, AttributeTypes map[string]string
 }
 
 // TopicReader is not safe for concurrent use.
 type TopicReader interface {
-	// Read waits for messages. Their bodies are as they were written, before compression.
-	Read(ctx context.Context) (bodies [][]byte, err error)
+	// Read waits for messages. They have only their attributes, and their bodies as they were before compression.
+	Read(ctx context.Context) ([]TopicMessage, error)
 	// Commit commits the messages of the last Read. committed is false if their partition has moved to
 	// another reader, which will read them again.
 	Commit(ctx context.Context) (committed bool, err error)
@@ -165,20 +170,20 @@ func (t *topicSide) read(ctx context.Context, reader TopicReader, c *consumer, m
 	var due []time.Time
 	for ctx.Err() == nil {
 		asked := time.Now()
-		bodies, err := reader.Read(ctx)
+		messages, err := reader.Read(ctx)
 		now := time.Now()
 		if err != nil {
 			t.backOff(ctx, m, callRead, err, now)
 			continue
 		}
 		ids, due = ids[:0], due[:0]
-		for _, body := range bodies {
-			n, ours := t.run.bodies.parse(body)
+		for _, message := range messages {
+			n, ours := t.run.bodies.parse(message.Body)
 			switch {
 			case !ours || !c.ledger.Knows(n.id):
 				c.ledger.Foreign()
 				continue
-			case !n.whole:
+			case !n.whole || !maps.Equal(message.Attributes, t.run.bodies.lines.of(n.id).values):
 				c.ledger.Corrupt(n.id)
 			}
 			ids = append(ids, n.id)
@@ -282,7 +287,7 @@ func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, c
 				id.Group = firstGroup + seq%writerGroups
 			}
 			seq++
-			one := TopicMessage{Body: t.run.bodies.append(nil, id, due)}
+			one := t.run.topicMessage(id, t.run.bodies.append(nil, id, due), "")
 			if o.FIFO {
 				one.Group = string(groups.AppendID(nil, id.Group))
 			}

@@ -78,7 +78,7 @@ type fakeReader struct {
 	last   int
 }
 
-func (r *fakeReader) Read(ctx context.Context) (out [][]byte, err error) {
+func (r *fakeReader) Read(ctx context.Context) (out []TopicMessage, err error) {
 	for {
 		testcheck.Sleep(2 * time.Millisecond)
 		if ctx.Err() != nil {
@@ -93,10 +93,12 @@ func (r *fakeReader) Read(ctx context.Context) (out [][]byte, err error) {
 		c.read = len(log)
 		r.topics.mu.Unlock()
 		for i, body := range log[from:] {
+			bodies := [][]byte{[]byte(body)}
 			if r.topics.lie != nil {
-				out = append(out, r.topics.lie(r.name, from+i, []byte(body))...)
-			} else {
-				out = append(out, []byte(body))
+				bodies = r.topics.lie(r.name, from+i, []byte(body))
+			}
+			for _, body := range bodies {
+				out = append(out, TopicMessage{Body: body})
 			}
 		}
 		if len(out) > 0 {

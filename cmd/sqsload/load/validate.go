@@ -13,7 +13,7 @@ func (o *Options) validate() error {
 	default:
 		return fmt.Errorf("unknown scenario %q", o.Scenario)
 	}
-	return errors.Join(o.validateLoad(), o.validateQueues(), o.validateReceivers(), o.validateInstances(), o.validateWriters(), o.validateTopics())
+	return errors.Join(o.validateLoad(), o.validateLines(), o.validateQueues(), o.validateReceivers(), o.validateInstances(), o.validateWriters(), o.validateTopics())
 }
 
 func (o *Options) validateLoad() error {
@@ -24,9 +24,7 @@ func (o *Options) validateLoad() error {
 		return fmt.Errorf("body: want %d to %d bytes, not %d", minBody, maxBody, o.BodyBytes)
 	case o.BodyLeast < minBody || o.BodyLeast > o.BodyBytes:
 		return fmt.Errorf("body: want a minimum between %d bytes and the maximum, not %d", minBody, o.BodyLeast)
-	case o.batch()*o.BodyBytes > maxBody && len(o.Lines) > 0:
-		return fmt.Errorf("body-file: the longest line has %d bytes, but a batch of ten must not exceed %d; use --scenario cycle", o.BodyBytes, maxBody)
-	case o.batch()*o.BodyBytes > maxBody:
+	case o.batch()*o.BodyBytes > maxBody && len(o.Lines) == 0:
 		return fmt.Errorf("body: a batch of ten must not exceed %d bytes", maxBody)
 	case o.Warmup < 0 || o.Duration < 0:
 		return errors.New("warm-up and duration cannot be negative")

@@ -60,6 +60,7 @@ func newWorker(r *run, index int) *worker {
 		unreceived: map[int]int{},
 		timer:      time.NewTimer(time.Hour),
 	}
+	w.conn.WantAttributes = r.hasAttributes
 	w.timer.Stop()
 	w.random = r.newRand(w.producer)
 	if o.Skew > 0 {

@@ -75,7 +75,7 @@ type statsWriter interface {
 func (w *worker) write(to TopicWriter, due time.Time) {
 	messages := make([]TopicMessage, len(w.outgoing))
 	for i, m := range w.outgoing {
-		messages[i] = TopicMessage{Body: m.Body, Group: string(m.Group)}
+		messages[i] = w.run.topicMessage(w.ids[i], m.Body, string(m.Group))
 	}
 
 	ctx, cancel := context.WithTimeout(w.run.loading, w.run.options.Timeout)
@@ -134,5 +134,7 @@ func (r *run) stored(out *report.Run) *payload.Stored {
 	if r.options.TopicWriters > 0 && out.Ledger.Sent > 0 {
 		share = min(float64(messages)/float64(out.Ledger.Sent), 1)
 	}
-	return payload.NewStored(out.FIFO, out.MeanBody(), written, share)
+
+	sqsMetadata, topicMetadata := out.Sample.Metadata()
+	return payload.NewStored(out.FIFO, out.MeanBody()+sqsMetadata, written+topicMetadata, share)
 }

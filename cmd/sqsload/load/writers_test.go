@@ -11,13 +11,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/payload"
 	"sqsgate/topicclient"
 )
 
 // jsonLines returns lines of 200 and 600 bytes that need escaping in a request.
-func jsonLines() (lines [][]byte) {
+func jsonLines() (lines []payload.Line) {
 	for _, size := range []int{200, 600} {
-		lines = append(lines, fmt.Appendf(nil, "{\"text\":\"%s\\\"ü\"\t}", strings.Repeat("x", size-16)))
+		lines = append(lines, payload.Line{Body: fmt.Appendf(nil, "{\"text\":\"%s\\\"ü\"\t}", strings.Repeat("x", size-16))})
 	}
 	return lines
 }

@@ -41,7 +41,7 @@ func (r *Run) Storage() string {
 	compressed := r.Topic != nil && slices.ContainsFunc(r.Topic.Codecs, func(codec string) bool { return codec != "raw" })
 	switch {
 	case compressed && r.Sample == nil:
-		text += " The bodies are random letters, which hardly compress; give your own with --body-file."
+		text += " The bodies are random letters, which hardly compress; give your own with --message-file or --body-file."
 	case compressed:
 		text += fmt.Sprintf(" sqsload's header overwrites the start of each body, and adds up to %d bytes after compression.", payload.HeaderBytes)
 	}

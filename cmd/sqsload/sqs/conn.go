@@ -26,6 +26,9 @@ var errInterrupted = errors.New("connection interrupted")
 // Conn is one keep-alive connection per endpoint. Each call picks a random endpoint. A connection is
 // dialed on first use and again after a failure.
 type Conn struct {
+	// WantAttributes makes receives request the message attributes.
+	WantAttributes bool
+
 	links   []link
 	*link   // of the current or last call
 	timeout time.Duration

@@ -13,15 +13,17 @@ type Outgoing struct {
 	Body          []byte
 	Group         []byte
 	Deduplication []byte
+	Attributes    []byte // from EncodeAttributes; only for SQS
 	Escape        bool
 	Delay         time.Duration // in whole seconds; only for SQS
 }
 
 // Incoming is a received message; its slices are valid until the next call.
 type Incoming struct {
-	Receipt  []byte
-	Body     []byte
-	Encoding []byte // BodyEncoding of sqsgate: the body is base64 of bytes in this encoding
+	Receipt    []byte
+	Body       []byte
+	Encoding   []byte // BodyEncoding of sqsgate: the body is base64 of bytes in this encoding
+	Attributes []byte // the JSON object of the message attributes; see HasAttributes
 }
 
 // Rejection is an entry of a batch that failed.
@@ -99,6 +101,7 @@ func appendMessage(b []byte, m Outgoing) []byte {
 		b = strconv.AppendInt(append(b, `"DelaySeconds":`...), int64(m.Delay/time.Second), 10)
 		b = append(b, ',')
 	}
+	b = append(b, m.Attributes...)
 	if m.Escape {
 		quoted, _ := json.Marshal(string(m.Body)) // A string can always be encoded.
 		return append(append(b, `"MessageBody":`...), quoted...)
@@ -113,6 +116,9 @@ func (c *Conn) Receive(q Queue, limit int, wait time.Duration, into []Incoming) 
 	b = strconv.AppendInt(b, int64(limit), 10)
 	b = append(b, `,"WaitTimeSeconds":`...)
 	b = strconv.AppendInt(b, int64(wait/time.Second), 10)
+	if c.WantAttributes {
+		b = append(b, `,"MessageAttributeNames":["All"]`...)
+	}
 	c.payload = append(b, '}')
 	response, err := c.call("ReceiveMessage", wait)
 	if err != nil {
@@ -142,6 +148,10 @@ func message(in *scanner, d *digests) (m Incoming) {
 			m.Body = in.text()
 		case "MD5OfBody":
 			reported = in.text()
+		case "MessageAttributes":
+			start := in.at
+			in.skip()
+			m.Attributes = in.data[start:in.at]
 		case "Attributes":
 			if in.next() != '{' { // null
 				in.skip()

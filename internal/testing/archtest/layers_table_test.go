@@ -19,7 +19,7 @@ var layers = []layer{
 	{"cmd/sqsgate/internal/client", []string{"config", "gateway/admin", "gateway/api", "gateway/catalog", "gateway/operator", "internal/certs", "internal/human", "internal/retry", "internal/textfile"}, "a client of the admin API"},
 	{"cmd/sqsgate/internal/tuning", nil, "a leaf"},
 	{"cmd/sqsimport", []string{"cmd/internal/migrate", "gateway/api", "internal/human", "internal/retry", "internal/version"}, "a client of two SQS endpoints"},
-	{"cmd/sqsload", []string{"cmd/sqsload/...", "codec", "topicclient", "internal/certs", "internal/certs/testca", "internal/human", "internal/retry", "internal/textfile", "internal/uplot", "internal/version", "internal/ydb"}, "a client of any SQS and Topic API server"},
+	{"cmd/sqsload", []string{"cmd/sqsload/...", "codec", "codec/limits", "topicclient", "internal/certs", "internal/certs/testca", "internal/human", "internal/retry", "internal/textfile", "internal/uplot", "internal/version", "internal/ydb"}, "a client of any SQS and Topic API server"},
 
 	{"config", []string{"gateway/api", "gateway/sns", "gateway/sns/declared", "codec", "internal/human", "internal/textfile", "internal/yamlalias"}, "settings are plain data; names and numbers come from where they are used"},
 	{"config/ydbsettings", []string{"config", "internal/ydb"}, "translates settings into the options of a connection"},

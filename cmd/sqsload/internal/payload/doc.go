@@ -1,2 +1,2 @@
-// Package payload converts the operations of a scenario into messages and bytes, and reads message bodies from a file.
+// Package payload converts the operations of a scenario into messages and bytes, and reads messages from a file.
 package payload

@@ -74,12 +74,16 @@ func (c *Connection) openWriter(ctx context.Context, queue, codec string) (*topi
 	return topicclient.OpenWriter(ctx, options)
 }
 
+func libraryMessage(m load.TopicMessage) topicclient.Message {
+	return topicclient.Message{Body: m.Body, GroupID: m.Group, DeduplicationID: m.DeduplicationID, Attributes: m.Attributes, AttributeTypes: m.AttributeTypes}
+}
+
 type asyncWriter struct{ *topicclient.Writer }
 
 // Write passes the messages to the library one by one.
 func (w asyncWriter) Write(ctx context.Context, messages []load.TopicMessage) error {
 	for _, m := range messages {
-		if err := w.WriteAsync(ctx, topicclient.Message{Body: m.Body, GroupID: m.Group}, nil); err != nil {
+		if err := w.WriteAsync(ctx, libraryMessage(m), nil); err != nil {
 			return err
 		}
 	}
@@ -92,7 +96,7 @@ type writer struct{ *topicclient.Writer }
 func (w writer) Write(ctx context.Context, messages []load.TopicMessage) error {
 	out := make([]topicclient.Message, len(messages))
 	for i, m := range messages {
-		out[i] = topicclient.Message{Body: m.Body, GroupID: m.Group}
+		out[i] = libraryMessage(m)
 	}
 	return w.Writer.Write(ctx, out...)
 }
@@ -114,7 +118,7 @@ type reader struct {
 }
 
 // Read returns the messages of one partition.
-func (r *reader) Read(ctx context.Context) (bodies [][]byte, err error) {
+func (r *reader) Read(ctx context.Context) (messages []load.TopicMessage, err error) {
 	if r.last, err = r.ReadMessagesBatch(ctx); err != nil {
 		return nil, err
 	}
@@ -123,9 +127,9 @@ func (r *reader) Read(ctx context.Context) (bodies [][]byte, err error) {
 		if err != nil {
 			return nil, err
 		}
-		bodies = append(bodies, m.Body)
+		messages = append(messages, load.TopicMessage{Body: m.Body, Attributes: m.Attributes})
 	}
-	return bodies, nil
+	return messages, nil
 }
 
 // Commit waits for the server's response.

@@ -111,8 +111,8 @@ func TestClients(t *testing.T) {
 			t.Fatal(err)
 		}
 		body := strings.Repeat("written under "+codec+" ", 20)
-		want = append(want, body)
-		if err := errors.Join(w.Write(t.Context(), []load.TopicMessage{{Body: []byte(body), Group: "g"}}), w.Close(t.Context())); err != nil {
+		want = append(want, body+codec)
+		if err := errors.Join(w.Write(t.Context(), []load.TopicMessage{{Body: []byte(body), Group: "g", Attributes: map[string]string{"codec": codec}}}), w.Close(t.Context())); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -122,12 +122,12 @@ func TestClients(t *testing.T) {
 	}
 	var got []string
 	for len(got) < len(want) {
-		bodies, err := r.Read(t.Context())
+		messages, err := r.Read(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, b := range bodies {
-			got = append(got, string(b))
+		for _, m := range messages {
+			got = append(got, string(m.Body)+m.Attributes["codec"])
 		}
 		if committed, err := r.Commit(t.Context()); err != nil || !committed {
 			t.Errorf("committed %v, %v", committed, err)
