@@ -20,6 +20,11 @@ const heldSync = 100 * time.Millisecond
 // onSlowDisk runs a test in virtual time. Once the test has called slowDown, each sync takes heldSync.
 func onSlowDisk(t *testing.T, test func(t *testing.T, ts *testServer, slowDown func())) {
 	t.Helper()
+	onSlowDiskWith(t, "", test)
+}
+
+func onSlowDiskWith(t *testing.T, profile Profile, test func(t *testing.T, ts *testServer, slowDown func())) {
+	t.Helper()
 	var slow atomic.Bool
 	disk := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		isSync := op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData
@@ -29,7 +34,7 @@ func onSlowDisk(t *testing.T, test func(t *testing.T, ts *testServer, slowDown f
 		return nil
 	}))
 
-	virtual(t, Options{FS: disk, Control: NewControl()}, func(t *testing.T, ts *testServer) {
+	virtual(t, Options{Profile: profile, FS: disk, Control: NewControl()}, func(t *testing.T, ts *testServer) {
 		defer testcheck.Elapse(heldSync)
 		defer slow.Store(false)
 
@@ -95,14 +100,18 @@ func TestNothingShowsASplitBeforeItsSync(t *testing.T) {
 
 // The reader releases its partition during the sync of its first commit. A second commit waits behind that sync.
 func TestNextReaderStartsAfterTheCommitsInFlight(t *testing.T) {
-	t.Run("one commit", func(t *testing.T) { releaseDuringCommits(t, 3) })
-	t.Run("two commits", func(t *testing.T) { releaseDuringCommits(t, 1, 3) })
+	t.Run("one commit", func(t *testing.T) { releaseDuringCommits(t, "", 1, 3) })
+	t.Run("two commits", func(t *testing.T) { releaseDuringCommits(t, "", 2, 1, 3) })
+	for _, profile := range Profiles() {
+		t.Run(string(profile)+" discards the second", func(t *testing.T) { releaseDuringCommits(t, profile, 1, 1, 3) })
+	}
 }
 
-// releaseDuringCommits commits up to each of the ends, releases the partition, and checks how the next reader starts.
-func releaseDuringCommits(t *testing.T, ends ...int64) {
+// releaseDuringCommits commits up to each of the ends, releases the partition, and checks that the next reader starts after
+// the given number of those commits.
+func releaseDuringCommits(t *testing.T, profile Profile, stored int, ends ...int64) {
 	t.Helper()
-	onSlowDisk(t, func(t *testing.T, ts *testServer, slowDown func()) {
+	onSlowDiskWith(t, profile, func(t *testing.T, ts *testServer, slowDown func()) {
 		ts.createTopic(t, "t", 2, "c")
 		ts.fill(t, "t", 0, 3)
 		ts.fill(t, "t", 1, 4)
@@ -127,9 +136,9 @@ func releaseDuringCommits(t *testing.T, ends ...int64) {
 		}})
 
 		got := next.recvStart().GetCommittedOffset()
-		syncs := time.Duration(len(ends)) * heldSync
-		if took := time.Since(began); got != 3 || took < syncs {
-			t.Errorf("the next reader starts at %d after %v, want 3 after at least %v", got, took, syncs)
+		syncs := time.Duration(stored) * heldSync
+		if took := time.Since(began); got != ends[stored-1] || took < syncs {
+			t.Errorf("the next reader starts at %d after %v, want %d after at least %v", got, took, ends[stored-1], syncs)
 		}
 	})
 }
