@@ -1,187 +1,103 @@
 package topicclient
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"iter"
+	"log/slog"
+	"slices"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-sdk/v3"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
-	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicreader"
-	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
 
 	topicapi "sqsgate/internal/ydb"
 )
 
-// commitInterval is how long the commits of messages gather before they are sent.
-const commitInterval = 5 * time.Millisecond
+var errReaderClosed = errors.New("the reader is closed")
 
-// ReaderOptions configures a [Reader].
-type ReaderOptions struct {
-	// Driver is the connection to the database. It is required, and must stay open until the Reader is closed.
-	Driver *ydb.Driver
-
-	// Topic is the topic's path, either absolute or relative to the database. It is required.
-	Topic string
-
-	// Consumer is the name of the topic consumer. It is required, and must not be a queue's own consumer, whose messages
-	// the Reader would delete. The default names of those, ydb-sqs-consumer and sqsgate, are rejected. Readers with the same
-	// consumer share the topic's partitions.
-	Consumer string
-
-	// AddConsumer adds the consumer if the topic lacks it, which needs the permission to alter the topic. A new consumer
-	// begins with the oldest message.
-	AddConsumer bool
-
-	// KeepUnread is the availability period of a consumer that AddConsumer adds: how long the topic keeps the messages that
-	// it has not committed. The default is seven days. YDB before 25.4 ignores it.
-	KeepUnread time.Duration
-
-	// Added is [Consumer].Added, which enables Received.MaySkip.
-	Added time.Time
-
-	// SDK has further options for the SDK's reader, such as the decoders of custom codecs.
-	SDK []topicoptions.ReaderOption
-}
-
-func (o ReaderOptions) validate() error {
-	switch {
-	case o.Driver == nil:
-		return errors.New("ReaderOptions.Driver is required")
-	case o.Topic == "":
-		return errors.New("ReaderOptions.Topic is required")
-	case o.Consumer == "":
-		return errors.New("ReaderOptions.Consumer is required")
-	case o.Consumer == "ydb-sqs-consumer", o.Consumer == "sqsgate":
-		return fmt.Errorf("ReaderOptions.Consumer %q is a queue's own consumer, so reading would delete the queue's messages; choose another name, and set AddConsumer", o.Consumer)
-	case o.KeepUnread < 0:
-		return errors.New("ReaderOptions.KeepUnread must not be negative")
-	}
-	return nil
-}
-
-// Reader reads, decodes and commits the messages of a topic. It is not safe for concurrent use.
+// Reader reads, decodes and commits the messages of a topic. Run only one of [Reader.Batches], [Reader.Messages] and
+// [Reader.Consume] at a time. Its other methods are safe for concurrent use.
+//
+// When another Reader of the consumer needs a partition, this one hands it over as soon as the application has finished
+// the partition's current batch, and the server has stored the commit.
 type Reader struct {
-	sdk      *topicreader.Reader
-	consumer Consumer
-	commits  *commits
-	// current is the message that was yielded last, unless it is committed.
-	current *delivery
-}
+	consumer   Consumer
+	topic      string    // absolute
+	startAt    time.Time // earlier messages are committed, but not delivered
+	sdkOptions []topicoptions.ReaderOption
+	log        *slog.Logger
 
-// delivery is a message with the result of decoding it, which can be done only once.
-type delivery struct {
-	stored   *topicreader.Message
-	received Received
-	err      error
+	inbox    *inbox
+	counters readerCounters
+
+	stop    func()
+	stopped chan struct{} // closed when run has returned
 }
 
 // OpenReader returns a Reader for an existing topic. If the database is unavailable, it waits until ctx ends.
-// Cancelling ctx later does not affect the Reader.
+// Cancelling ctx later does not affect the Reader, which reads ahead until it is closed.
 func OpenReader(ctx context.Context, opts ReaderOptions) (*Reader, error) {
+	opts = opts.withDefaults()
 	if err := opts.validate(); err != nil {
 		return nil, fmt.Errorf("topicclient: %w", err)
 	}
-	topic := absolute(opts.Driver, opts.Topic)
-	if err := requireConsumer(ctx, &opts, topic); err != nil {
-		return nil, fmt.Errorf("topicclient: opening %s: %w", topic, err)
+	r := &Reader{
+		consumer:   Consumer{Driver: opts.Driver, Name: opts.Consumer, Added: opts.Added},
+		topic:      absolute(opts.Driver, opts.Topic),
+		sdkOptions: slices.Clone(opts.SDK),
+		log:        opts.Logger,
+		inbox:      newInbox(opts.BufferBytes),
+		stopped:    make(chan struct{}),
 	}
-
-	r := &Reader{consumer: Consumer{Driver: opts.Driver, Name: opts.Consumer, Added: opts.Added}, commits: newCommits()}
-	defaults := []topicoptions.ReaderOption{ReaderDecoders(), topicoptions.WithReaderCommitTimeLagTrigger(commitInterval), r.commits.option()}
-	var err error
-	r.sdk, err = opts.Driver.Topic().StartReader(opts.Consumer, topicoptions.ReadTopic(topic), append(defaults, opts.SDK...)...)
-	if err != nil {
-		return nil, fmt.Errorf("topicclient: opening %s: %w", topic, err)
+	if err := r.open(ctx, &opts); err != nil {
+		return nil, fmt.Errorf("topicclient: opening %s: %w", r.topic, withContextError(ctx, err))
 	}
 	return r, nil
 }
 
-// requireConsumer makes sure that the topic has the consumer.
-func requireConsumer(ctx context.Context, opts *ReaderOptions, topic string) error {
-	exists := func() (bool, error) {
-		described, err := topicapi.DescribeSettings(ctx, topicapi.Borrow(opts.Driver).Topics(), topic)
-		return topicapi.ConsumerOf(described, opts.Consumer) != nil, err
-	}
-	if found, err := exists(); found || err != nil {
-		return err
-	}
-	if !opts.AddConsumer {
-		return fmt.Errorf("the topic has no consumer %q; add it, or set ReaderOptions.AddConsumer", opts.Consumer)
-	}
-
-	added := topictypes.Consumer{Name: opts.Consumer, AvailabilityPeriod: new(cmp.Or(opts.KeepUnread, 7*24*time.Hour))}
-	err := opts.Driver.Topic().Alter(ctx, topic, topicoptions.AlterWithAddConsumers(added))
-	if err == nil {
-		return nil
-	}
-	if found, _ := exists(); found { // Another instance of the application was faster.
-		return nil
-	}
-	return fmt.Errorf("adding the consumer %q: %w", opts.Consumer, err)
-}
-
-// Messages yields the messages of the topic, with each group in order. It commits a message when the loop asks for the
-// next one. If the loop ends instead, the message stays uncommitted, and the next loop or Reader gets it again. After a
-// crash or a reconnection, recently committed messages can also come again. To stop after a message, cancel ctx.
-//
-// If a message cannot be decoded, Messages yields the error of [Consumer.Decode]. A loop that continues skips that
-// message. After any other error, such as that of ctx, the sequence ends. Outages are retried.
-func (r *Reader) Messages(ctx context.Context) iter.Seq2[Received, error] {
-	return func(yield func(Received, error) bool) {
-		for {
-			err := r.read(ctx)
-			if err == nil {
-				if !yield(r.current.received, r.current.err) {
-					return
-				}
-				err = r.commit(ctx)
-			}
-			if err != nil {
-				yield(Received{}, fmt.Errorf("topicclient: reading: %w", withContextError(ctx, err)))
-				return
-			}
-		}
-	}
-}
-
-// read sets r.current, unless an earlier loop has left a message there whose partition this Reader still has.
-func (r *Reader) read(ctx context.Context) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	if r.current != nil && r.current.stored.Context().Err() == nil {
-		return nil
-	}
-	stored, err := r.sdk.ReadMessage(ctx)
+func (r *Reader) open(ctx context.Context, opts *ReaderOptions) error {
+	setup := consumerSetup{opts: opts, topic: r.topic}
+	consumer, err := setup.run(ctx)
 	if err != nil {
 		return err
 	}
-	r.current = &delivery{stored: stored}
-	r.current.received, r.current.err = r.consumer.Decode(stored)
+	if consumer.GetReadFrom().GetSeconds() == opts.StartAt.Unix() { // Otherwise the consumer was added with another time.
+		r.startAt = opts.StartAt.Truncate(time.Millisecond) // Write times have milliseconds.
+	}
+
+	session, err := r.startSession()
+	if err != nil {
+		return err
+	}
+	running, stop := context.WithCancel(context.Background())
+	r.stop = stop
+	go func() {
+		defer close(r.stopped)
+		r.inbox.end(r.run(running, session))
+	}()
 	return nil
 }
 
-func (r *Reader) commit(ctx context.Context) error {
-	stored := r.current.stored
-	r.current = nil
-	r.commits.expect(ctx, stored)
-	// The message is handled even if ctx has ended meanwhile. The SDK only queues the commit.
-	err := r.sdk.Commit(context.WithoutCancel(ctx), stored)
-	if stored.Context().Err() != nil { // The partition's next reader gets the message again.
-		return nil
-	}
-	return err
+func (r *Reader) warn(message string, attributes ...slog.Attr) {
+	attributes = append(attributes, slog.String("topic", r.topic), slog.String("consumer", r.consumer.Name))
+	r.log.LogAttrs(context.Background(), slog.LevelWarn, message, attributes...) //nolint:sloglint // Each caller has a constant message.
 }
 
 // Close waits until the server has acknowledged the commits, for at most five seconds or until ctx ends, and ends the
-// read session. The driver stays open.
+// read session. A batch that the application still has stays uncommitted. The driver stays open.
 func (r *Reader) Close(ctx context.Context) error {
-	if err := errors.Join(r.commits.await(ctx, topicapi.ResponseTimeout), r.sdk.Close(ctx)); err != nil {
-		return fmt.Errorf("topicclient: closing the reader: %w", err)
+	r.inbox.end(errReaderClosed)
+	committing, cancel := context.WithTimeout(ctx, topicapi.ResponseTimeout)
+	defer cancel()
+	err := r.inbox.awaitCommits(committing)
+
+	r.stop()
+	select {
+	case <-r.stopped:
+	case <-ctx.Done():
+	}
+	if err != nil {
+		return fmt.Errorf("topicclient: closing the reader: waiting for the last commits: %w", err)
 	}
 	return nil
 }

@@ -97,7 +97,7 @@ var layers = []layer{
 
 	{"publisher", nil, "for programs that send to queues; no server package imports it"},
 	{"worker", []string{"codec"}, "for programs that consume queues; no server package imports it"},
-	{"topicclient", []string{"codec/groupid", "codec/limits", "partition", "partition/meter", "partition/sessions", "codec", "internal/clock", "internal/retry", "internal/ydb"}, "for programs that use the Topic API; no server package imports it"},
+	{"topicclient", []string{"codec/groupid", "codec/limits", "partition", "partition/meter", "partition/sessions", "codec", "internal/clock", "internal/repeats", "internal/retry", "internal/ydb"}, "for programs that use the Topic API; no server package imports it"},
 	{"worker/metrics", []string{"worker"}, "keeps Prometheus out of the library"},
 	{"topicclient/metrics", []string{"topicclient"}, "keeps Prometheus out of the library"},
 

@@ -1,0 +1,168 @@
+package topicclient_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/topicclient"
+	"sqsgate/topicd"
+)
+
+var errSinkDown = errors.New("the sink is down")
+
+// slowHandler takes the given time for each message.
+func slowHandler(done *tally, each time.Duration) func(context.Context, []topicclient.Received) error {
+	return func(_ context.Context, batch []topicclient.Received) error {
+		testcheck.Sleep(each * time.Duration(len(batch)))
+		done.add(batch...)
+		return nil
+	}
+}
+
+func TestConsumeHandlesPartitionsAtOnce(t *testing.T) {
+	t.Parallel()
+	for concurrency, want := range map[int]int{0: 800, 2: 200} {
+		runEvents(t, topicd.Options{}, 8, func(t *testing.T, e events) {
+			e.fill(8, 200, 10)
+			var done tally
+			opts := topicclient.ConsumeOptions{Handler: slowHandler(&done, 10*time.Millisecond), Concurrency: concurrency, Batch: topicclient.BatchOptions{MaxMessages: 10}}
+			e.consume(e.open(topicclient.ReaderOptions{}), opts)
+			testcheck.Elapse(1050 * time.Millisecond)
+			done.wantEachOnce(t, want)
+			for partition := range int64(8) {
+				if !slices.ContainsFunc(done.all(), func(m topicclient.Received) bool { return m.Partition == partition }) {
+					t.Errorf("with a concurrency of %d, partition %d has had no turn", concurrency, partition)
+				}
+			}
+		})
+	}
+}
+
+func TestConsumeKeepsTheOrderAcrossSplits(t *testing.T) {
+	t.Parallel()
+	inReaderProfiles(t, 1, func(t *testing.T, e events) {
+		e.write(0, "a", "b")
+		e.split(0)
+		e.split(1) // It is empty.
+		e.write(3, "c", "d")
+		e.split(3)
+		e.write(5, "e")
+
+		var done tally
+		r := e.open(topicclient.ReaderOptions{})
+		stop := e.consume(r, topicclient.ConsumeOptions{Handler: slowHandler(&done, time.Second), Batch: topicclient.BatchOptions{MaxMessages: 1}})
+		testcheck.Elapse(6 * time.Second)
+		stop()
+		if got := strings.Join(bodiesOf(done.all()), ""); got != "abcde" || r.Stats().Reconnects != 0 {
+			t.Errorf("handled %q with the statistics %+v, want abcde in one session", got, r.Stats())
+		}
+		e.close(r)
+		e.wantUnread(topicclient.ReaderOptions{})
+	})
+}
+
+// The failing partition has ten times the buffer, and the other one gets its messages later.
+func TestFailingHandlerHoldsUpOnlyItsPartition(t *testing.T) {
+	t.Parallel()
+	inReaderProfiles(t, 2, func(t *testing.T, e events) {
+		const buffer, count, size = 200_000, 200, 10_000
+		var log testcheck.Log
+		r := e.open(topicclient.ReaderOptions{BufferBytes: buffer, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		var done tally
+		var mended atomic.Bool
+		e.consume(r, topicclient.ConsumeOptions{Handler: func(_ context.Context, batch []topicclient.Received) error {
+			if batch[0].Partition == 0 && !mended.Load() {
+				clear(batch)
+				return errSinkDown
+			}
+			done.add(batch...)
+			return nil
+		}})
+
+		e.fill(1, count, size)
+		for round := 1; round <= 2; round++ {
+			e.write(1, "other")
+			testcheck.Elapse(time.Minute)
+			done.wantEachOnce(t, round)
+		}
+		if s := r.Stats(); s.Failures < 10 || s.Failures > 20 || s.BufferedBytes > buffer || s.Lag < 2*time.Minute {
+			t.Errorf("got the statistics %+v", s)
+		}
+		if !log.Has(errSinkDown.Error()) || !log.Has("have filled the buffer") {
+			t.Errorf("got the log %s", log.String())
+		}
+
+		mended.Store(true)
+		testcheck.Elapse(time.Minute)
+		done.wantEachOnce(t, count+2)
+	})
+}
+
+// The server's first response fills the buffer with one partition, whose messages take minutes.
+func TestSlowPartitionDoesNotStarveTheOthers(t *testing.T) {
+	t.Parallel()
+	runEvents(t, topicd.Options{}, 4, func(t *testing.T, e events) {
+		e.fill(4, 200, 4000)
+		var done tally
+		r := e.open(topicclient.ReaderOptions{BufferBytes: 800_000})
+		e.consume(r, topicclient.ConsumeOptions{Handler: slowHandler(&done, time.Second), Batch: topicclient.BatchOptions{MaxMessages: 1}})
+		testcheck.Elapse(300 * time.Second)
+		done.wantEachOnce(t, 800)
+	})
+}
+
+func TestConsumeStopsAtAnUndecodableMessageUnlessItIsSkipped(t *testing.T) {
+	t.Parallel()
+	runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
+		e.write(0, "a")
+		e.writeCorrupt(0)
+		e.write(0, "b")
+		var done tally
+		r := e.open(topicclient.ReaderOptions{})
+		opts := topicclient.ConsumeOptions{Handler: slowHandler(&done, 0)}
+		if err := r.Consume(e.within(time.Minute), opts); !errors.Is(err, topicclient.ErrUndecodable) {
+			t.Errorf("got %v, want ErrUndecodable", err)
+		}
+		done.wantEachOnce(t, 1)
+
+		opts.Undecodable = func(_ context.Context, m topicclient.Received, _ error) error {
+			if r.Stats().Failures == 0 {
+				return errSinkDown
+			}
+			done.add(m)
+			return nil
+		}
+		testcheck.Must(t, r.Consume(e.within(time.Minute), opts))
+		done.wantEachOnce(t, 3)
+	})
+}
+
+func TestLostPartitionCancelsItsHandlerAndWaitsForIt(t *testing.T) {
+	t.Parallel()
+	runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
+		e.write(0, "a")
+		var calls atomic.Int64
+		e.consume(e.open(topicclient.ReaderOptions{}), topicclient.ConsumeOptions{Handler: func(ctx context.Context, _ []topicclient.Received) error {
+			if calls.Add(1) == 1 {
+				<-ctx.Done()
+				testcheck.Sleep(time.Minute)
+			}
+			return nil
+		}})
+		testcheck.Elapse(time.Second)
+		e.Control.KillSessions(eventsTopic)
+		for _, want := range []int64{1, 2} {
+			testcheck.Elapse(50 * time.Second)
+			if calls.Load() != want {
+				t.Errorf("the handler has had %d calls, want %d", calls.Load(), want)
+			}
+		}
+	})
+}

@@ -1,0 +1,227 @@
+package topicclient
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicreader"
+)
+
+// shedAfter is how long a partition's first message must have waited before the partition loses its part of a full buffer.
+const shedAfter = 5 * time.Second
+
+// inbox is the state of a Reader: its partitions, and their unfinished messages. This file has the buffer's limit,
+// inbox_events.go what the server changes, and inbox_claims.go what the application changes.
+type inbox struct {
+	limit int64 // ReaderOptions.BufferBytes
+
+	wakePump, wakeSession signal
+
+	mu       sync.Mutex
+	assigned []*assignment // in the order in which they get their turns
+	rotated  time.Time     // when that order last changed
+	lastLoss time.Time     // when an assignment was last dropped
+	memory   int64         // the sum over assigned
+	// busy has the partitions with claimed messages. It outlasts an assignment, so that a partition that is lost and
+	// assigned again never has two handlers.
+	busy map[int64]bool
+	// concurrency is that of a running call of Consume, or 0.
+	concurrency int
+	// handovers counts the SDK's calls of Reader.handOver. During one, the SDK confirms no other request of the server.
+	handovers int
+	// restarting means that the session is replaced as soon as the claimed messages are finished and committed.
+	restarting bool
+	// gapEnds has the ends of the partitions that the next session commits without reading; see endsWithGap.
+	gapEnds  map[int64]int64
+	sessions int64         // that the server has accepted
+	err      error         // why the Reader has ended
+	changed  chan struct{} // closed by notify; nil if nobody waits
+}
+
+// signal wakes one goroutine.
+type signal chan struct{}
+
+func (s signal) send() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+func newInbox(limit int64) *inbox {
+	return &inbox{limit: limit, wakePump: make(signal, 1), wakeSession: make(signal, 1), busy: map[int64]bool{}, gapEnds: map[int64]int64{}}
+}
+
+// notify wakes the goroutines for which something may have changed. The mutex is held.
+func (in *inbox) notify() {
+	if in.changed != nil {
+		close(in.changed)
+		in.changed = nil
+	}
+	if in.memory < in.limit {
+		in.wakePump.send()
+	}
+	in.wakeSession.send()
+}
+
+// nextChange returns a channel that the next call of notify closes. The mutex is held.
+func (in *inbox) nextChange() <-chan struct{} {
+	if in.changed == nil {
+		in.changed = make(chan struct{})
+	}
+	return in.changed
+}
+
+// await waits until a condition holds. The mutex is held, except while it waits.
+func (in *inbox) await(ctx context.Context, holds func() bool) error {
+	for !holds() {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		changed := in.nextChange()
+		in.mu.Unlock()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+		in.mu.Lock()
+	}
+	return nil
+}
+
+// resize makes a change to the queue of an assignment, and accounts for it. The mutex is held.
+func (in *inbox) resize(a *assignment, change func()) {
+	in.memory -= a.memory()
+	change()
+	in.memory += a.memory()
+}
+
+// wantsMessages reports whether the pump should read from the SDK.
+func (in *inbox) wantsMessages() bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.memory < in.limit {
+		return true
+	}
+	// The SDK keeps the server's requests among the messages, and handles them only during a read.
+	return slices.ContainsFunc(in.assigned, func(a *assignment) bool {
+		hasRequest := a.ctx == nil || (a.stopping && !a.stopDelivered)
+		holdsUpChildren := a.ended() && len(a.inSDK) > 0
+		return (hasRequest && in.handovers == 0) || holdsUpChildren
+	})
+}
+
+// add buffers the messages of a read.
+func (in *inbox) add(batch *topicreader.Batch) {
+	batch.Messages = slices.Clone(batch.Messages) // The SDK's slice would keep all messages of a response in memory.
+	c := &chunk{batch: batch, arrived: time.Now()}
+
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	a := in.byContext(batch.Context())
+	if a == nil {
+		return
+	}
+	sizes := make([]int, len(batch.Messages))
+	a.inSDK = a.inSDK[copy(sizes, a.inSDK):]
+
+	// Each request of the server can take the buffer a little beyond its limit. This bounds the sum.
+	if in.memory >= 2*in.limit && len(a.queue) > 0 {
+		a.truncated = true
+	}
+	if a.truncated || a.stopping {
+		return
+	}
+	in.resize(a, func() {
+		for i, stored := range batch.Messages {
+			a.queue = append(a.queue, fetched{stored: stored, size: sizes[i], chunk: c})
+			a.bytes += sizes[i]
+		}
+	})
+	in.notify()
+}
+
+// shed makes room in a full buffer for the partitions whose handlers have nothing to do, and returns the partitions
+// that lose messages for that. The server has one flow control for all partitions, so the only way past the messages of
+// a partition that is held up is to discard them, and to read them again later.
+func (in *inbox) shed() (partitions []int64) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.memory < in.limit || len(in.busy) >= in.concurrency {
+		return nil
+	}
+
+	var open int64
+	var idle, starved, failing bool
+	for _, a := range in.assigned {
+		if a.complete() || a.stopping {
+			continue
+		}
+		open++
+		failing = failing || a.failures > 0
+		if len(a.queue) == 0 && !a.ended() && !a.truncated && !a.blocked() {
+			idle = true
+			starved = starved || a.received < a.endAtStart || len(a.inSDK) > 0
+		}
+	}
+	for _, a := range in.assigned {
+		if len(a.queue) == 0 || time.Since(a.queue[0].chunk.arrived) < shedAfter {
+			continue
+		}
+		// An idle partition may just have no messages. Only a failure, which can last, is worth finding that out.
+		heldUp := failing && (a.failures > 0 || a.blocked())
+		if starved || (idle && heldUp) {
+			before := len(a.queue)
+			in.resize(a, func() { a.truncate(in.limit / 2 / max(1, open)) })
+			if len(a.queue) < before {
+				partitions = append(partitions, a.partition)
+			}
+		}
+	}
+	in.notify()
+	return partitions
+}
+
+// find returns the first assignment that matches, or nil. The mutex is held.
+func (in *inbox) find(matches func(*assignment) bool) *assignment {
+	if i := slices.IndexFunc(in.assigned, matches); i >= 0 {
+		return in.assigned[i]
+	}
+	return nil
+}
+
+// drop forgets an assignment and its messages. The mutex is held.
+func (in *inbox) drop(a *assignment) {
+	if a.lost {
+		return
+	}
+	a.lost = true
+	in.lastLoss = time.Now()
+	in.resize(a, func() {
+		a.queue = nil
+		a.bytes = 0
+	})
+	a.toCommit = nil
+	in.assigned = slices.DeleteFunc(in.assigned, func(other *assignment) bool { return other == a })
+	in.notify()
+}
+
+// dropAll forgets a session. The mutex is held.
+func (in *inbox) dropAll() {
+	for len(in.assigned) > 0 {
+		in.drop(in.assigned[0])
+	}
+	in.restarting = false
+}
+
+// end makes every later claim fail. Only the first cause counts.
+func (in *inbox) end(cause error) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.err == nil {
+		in.err = cause
+	}
+	in.notify()
+}

@@ -1,0 +1,90 @@
+package topicclient
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-sdk/v3"
+	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
+)
+
+// ReaderOptions configures a [Reader].
+type ReaderOptions struct {
+	// Driver is the connection to the database. It is required, and must stay open until the Reader is closed.
+	Driver *ydb.Driver
+
+	// Topic is the topic's path, either absolute or relative to the database. It is required.
+	Topic string
+
+	// Consumer is the name of the topic consumer. It is required, and must not be a queue's own consumer, whose messages
+	// the Reader would delete. A consumer that a gateway has added for a queue is rejected, and so are the default names
+	// ydb-sqs-consumer and sqsgate. Readers with the same consumer share the topic's partitions.
+	Consumer string
+
+	// AddConsumer adds the consumer if the topic lacks it, which needs the permission to alter the topic. Several Readers
+	// may do that at once.
+	AddConsumer bool
+
+	// StartAt is the write time from which a consumer that AddConsumer adds reads the topic. It must not be in the future.
+	// By default, the consumer begins with the oldest message. An existing consumer continues where it was, so read a
+	// period again with a new name.
+	StartAt time.Time
+
+	// KeepUnread is how long the topic must keep the messages that the consumer has not committed. With AddConsumer, the
+	// default is seven days; otherwise, nothing is required by default. If the topic keeps them for less, OpenReader raises
+	// the consumer's availability period or, before YDB 25.4, the topic's retention period. It fails if that is not
+	// possible, and never shortens a period.
+	KeepUnread time.Duration
+
+	// Added is [Consumer].Added, which enables Received.MaySkip.
+	Added time.Time
+
+	// BufferBytes is the memory for the messages that are read ahead. A message counts with its compressed size, its
+	// metadata and 700 more bytes. While partitions move, the Reader may use twice as much. The server's last response,
+	// which can have 16 MiB of messages, and the uncompressed batches do not count. The default is 32 MiB.
+	BufferBytes int64
+
+	// Logger receives warnings about broken sessions and failing handlers. By default, they are discarded.
+	Logger *slog.Logger
+
+	// SDK has further options for the SDK's reader, such as the decoders of custom codecs.
+	SDK []topicoptions.ReaderOption
+}
+
+func (o ReaderOptions) withDefaults() ReaderOptions {
+	if o.AddConsumer {
+		o.KeepUnread = cmp.Or(o.KeepUnread, 7*24*time.Hour)
+	}
+	o.BufferBytes = cmp.Or(o.BufferBytes, 32<<20)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	return o
+}
+
+func (o ReaderOptions) validate() error {
+	switch {
+	case o.Driver == nil:
+		return errors.New("ReaderOptions.Driver is required")
+	case o.Topic == "":
+		return errors.New("ReaderOptions.Topic is required")
+	case o.Consumer == "":
+		return errors.New("ReaderOptions.Consumer is required")
+	case o.Consumer == "ydb-sqs-consumer", o.Consumer == "sqsgate":
+		return queueConsumerError(o.Consumer)
+	case o.KeepUnread < 0:
+		return errors.New("ReaderOptions.KeepUnread must not be negative")
+	case o.BufferBytes < 0:
+		return errors.New("ReaderOptions.BufferBytes must not be negative")
+	case !o.StartAt.IsZero() && !o.AddConsumer:
+		return errors.New("ReaderOptions.StartAt needs AddConsumer, because it applies only to a new consumer")
+	case o.StartAt.After(time.Now()):
+		return errors.New("ReaderOptions.StartAt must not be in the future")
+	}
+	return nil
+}
+
+func queueConsumerError(name string) error {
+	return fmt.Errorf("ReaderOptions.Consumer %q is a queue's own consumer, so reading would delete the queue's messages; choose another name, and set AddConsumer", name)
+}
