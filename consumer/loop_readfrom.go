@@ -20,10 +20,10 @@ func (pl *partitionLoop) readFrom() time.Time {
 }
 
 // skipUnread skips a partition whose messages all precede read_from. The server would send none of them, so the readahead
-// would never advance. It also skips the messages that predate a legacy SNS subscription.
+// would never advance. It also skips the messages that precede Spec.Start, or predate a legacy SNS subscription.
 func (pl *partitionLoop) skipUnread(ctx context.Context) error {
-	if pl.first > 0 {
-		pl.input(pl.now(), lease.Input{Kind: lease.Committed, Upto: pl.first})
+	if first := max(pl.first, pl.spec.Start[pl.owner.partition]); first > 0 {
+		pl.input(pl.now(), lease.Input{Kind: lease.Committed, Upto: first})
 	}
 	from := pl.readFrom()
 	end := pl.describedEnd()

@@ -81,7 +81,7 @@ func (r *topicClient) overviews(d *ydb.Description) map[int64]*PartitionOverview
 			To:              p.To,
 			Parents:         p.Parents,
 			Children:        p.Children,
-			Start:           p.Start,
+			Start:           max(p.Start, min(r.Start[p.ID], p.End)),
 			End:             p.End,
 			Committed:       p.Committed,
 			BytesLastMinute: p.BytesLastMinute,

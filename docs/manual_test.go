@@ -43,7 +43,7 @@ func namedHistory(text string) []string {
 }
 
 // retiredCases are the identifiers of deleted edge cases. Earlier releases of the manual give them another meaning.
-var retiredCases = strings.Fields(`C4 C8 D8 D10 G5 G6 G7 G14 G15 K5 K6 M3 M6 M9 M10 M11 M12
+var retiredCases = strings.Fields(`C4 C8 D8 D10 G5 G6 G7 G14 G15 G20 K5 K6 M3 M6 M9 M10 M11 M12
 	P1 P4 R1 R2 R3 R4 R5 S6 S8 S10 S11 T10 T11 T12 W3`)
 
 // Each edge case has its own identifier, a condition, an effect and a remedy.

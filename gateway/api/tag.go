@@ -8,6 +8,9 @@ import (
 	"unicode/utf8"
 )
 
+// ErrTooManyTags means that a change would raise the number of tags above MaxTags.
+var ErrTooManyTags error = Errorf(InvalidParameterValue, "Too many tags added for queue, the maximum is %d.", MaxTags)
+
 // CheckTags validates the tags to be set, given the queue's current tags.
 func CheckTags(set, current map[string]string) error {
 	n := len(current)
@@ -28,7 +31,7 @@ func CheckTags(set, current map[string]string) error {
 		}
 	}
 	if n > MaxTags {
-		return Errorf(InvalidParameterValue, "Too many tags added for queue, the maximum is %d.", MaxTags)
+		return ErrTooManyTags
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func (c *Catalog) Clear(ctx context.Context) error {
 		for i := range entries {
 			if e := &entries[i]; selected(e) {
 				deletions.Go(func() error {
-					if _, err := c.deleter.delete(ctx, *e); !errors.Is(err, ErrNotFound) {
+					if _, err := c.deleter.delete(ctx, *e, nil); !errors.Is(err, ErrNotFound) {
 						return err
 					}
 					return nil

@@ -3,6 +3,7 @@ package catalog_test
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -268,4 +269,91 @@ func TestNoQueueJoinsATopicWhoseDropIsUnfinished(t *testing.T) {
 			}
 		}
 	}, topicd.ProfileMain)
+}
+
+func TestTopicWithoutConsumersIsDroppedByALaterAttempt(t *testing.T) {
+	for _, next := range []string{"q", "q@b", "q@other"} {
+		onProfiles(t, func(t *testing.T, s *server) {
+			first, stop := s.gateway(nil)
+			old := s.createWith(first, "q", nil)
+			s.createWith(first, "q@b", attributes{unread: "60"})
+
+			// Each deletion sees the other's consumer, and then its drop of the topic fails.
+			release := s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+				switch p.Method {
+				case "AlterTopic":
+					f.Delay = 100 * time.Millisecond
+				case "DropTopic":
+					f.Status = Ydb.StatusIds_UNAVAILABLE
+				}
+				return f
+			})
+			var deleting sync.WaitGroup
+			deleting.Go(func() { s.deleteQueue(first, "q") })
+			deleting.Go(func() { s.deleteQueue(first, "q@b") })
+			deleting.Wait()
+			stop()
+			release()
+			if left := s.describe(old.Topic); left == nil || len(left.GetConsumers()) > 0 {
+				t.Fatalf("the deletions have left %v, want a topic without consumers", left)
+			}
+
+			second, _ := s.gateway(nil)
+			if q := s.createWith(second, next, nil); q.TopicCreated == old.TopicCreated {
+				t.Errorf("%s has the topic of the deleted queues", next)
+			}
+		}, topicd.Profile251, topicd.ProfileMain)
+	}
+}
+
+func TestStaleDescriptionWithoutConsumersDropsNoTopic(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		old := s.outliveQueue(c)
+		empty := s.currentDescription(old.Topic)
+		s.createWith(c, old.Name, nil)
+		s.addConsumer(old.Topic, "app")
+
+		s.injectInOrder(old.Topic, empty, "DescribeTopic", "DescribeTopic")
+		s.deleteQueue(c, old.Name)
+		if left := s.describe(old.Topic).GetConsumers(); len(left) != 1 || left[0].GetName() != "app" {
+			t.Errorf("the topic has the consumers %v, want only the other application's", left)
+		}
+	}, topicd.ProfileMain)
+}
+
+func TestTopicIsDroppedIfItsConsumersLeaveDuringTheDrop(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		q := s.createWith(c, "q", nil)
+		s.addConsumer(q.Topic, "app")
+
+		isAlter := func(p topicd.Passing) bool { return p.Method == "AlterTopic" }
+		err := s.whileHeld(isAlter, func() error {
+			_, err := c.Delete(s.ctx(), "q")
+			return err
+		}, func() {
+			s.alter(&Ydb_Topic.AlterTopicRequest{Path: q.Topic, DropConsumers: []string{"app", consumer}})
+		})
+		testcheck.Must(t, err)
+		s.wantNewTopic(c, &q)
+	}, topicd.Profile251, topicd.ProfileMain)
+}
+
+func TestQueueIsDeletedWithoutItsEndOffsets(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		q := s.createWith(c, "q", nil)
+		release := s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+			if req, _ := p.Message.(*Ydb_Topic.DescribeTopicRequest); req.GetIncludeStats() && p.Path == q.Topic {
+				f.Delay = time.Minute
+			}
+			return f
+		})
+		s.deleteQueue(c, "q")
+		release()
+		if s.describe(q.Topic) != nil {
+			t.Error("the topic still exists")
+		}
+	})
 }

@@ -30,6 +30,15 @@ func (c *Catalog) SubscribeAsEarlierRelease(ctx context.Context, req CreateReque
 	return e.Queue, err
 }
 
+// ClaimAsEarlierRelease stores a queue that takes an existing topic for its own, as release 0.19 could.
+func (c *Catalog) ClaimAsEarlierRelease(ctx context.Context, name, topicID string) error {
+	_, err := c.log.Append(ctx, replica.Record{
+		Op: replica.OpCreate, Name: name, Incarnation: newIncarnation(), Time: c.ServerTime().Unix(), OwnJournal: true, FlatJournal: true,
+		IDSalt: newIncarnation(), Bound: true, TopicCreated: topicID,
+	})
+	return err
+}
+
 // RecordSettingsAt stores the settings with a format level, or with none if it is 0, as another release would.
 func (c *Catalog) RecordSettingsAt(ctx context.Context, level format.Level) error {
 	settings := c.names.Deployment()

@@ -3,11 +3,15 @@ package catalog_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/gateway/catalog"
@@ -167,8 +171,7 @@ func TestTopicThatIsOlderThanItsClaimIsForeign(t *testing.T) {
 	})
 }
 
-// A gateway of release 0.19 would give the claim's salt to every entry that is bound beside it.
-func TestWrongClaimIsWithdrawnBeforeAnotherEntryIsBound(t *testing.T) {
+func TestWrongClaimDoesNotSpreadToAnotherEntry(t *testing.T) {
 	for name, a := range map[string]attributes{"q@joins": nil, "q@found": nil, snsentry.Topic("feed"): {"YdbTopic": "q"}} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, s *server) {
@@ -176,9 +179,10 @@ func TestWrongClaimIsWithdrawnBeforeAnotherEntryIsBound(t *testing.T) {
 				s.createTopic("/local/q", "found")
 
 				c, _ := s.gateway(withJournals)
-				if q := s.createWith(c, name, a); q.OnOwnTopic() || c.Has("q") || len(c.Orphans()) > 0 {
-					t.Errorf("the entry has the salt %d, beside the queues %v and the orphans %v", q.IDSalt, names(c), c.Orphans())
+				if q := s.createWith(c, name, a); q.OnOwnTopic() {
+					t.Errorf("the entry has the salt %d", q.IDSalt)
 				}
+				s.wantForeign(c, "q")
 			})
 		})
 	}
@@ -299,4 +303,116 @@ func TestOnlyConsumersThatAGatewayAddsAreMarked(t *testing.T) {
 			t.Errorf("the topic has the consumers %v, want six", consumers)
 		}
 	}, topicd.Profile251, topicd.ProfileMain)
+}
+
+func TestUnconfirmedClaimCountsOnlyForATopicThatLooksOurs(t *testing.T) {
+	for name, test := range map[string]struct {
+		topic  *Ydb_Topic.CreateTopicRequest
+		change func(*catalog.Options)
+		spare  bool
+		stays  bool
+	}{
+		"another application's":               {topic: plainTopic("/local/q", consumer), stays: true},
+		"ours":                                {topic: lookalikeTopic("/local/q", consumer)},
+		"existing topics are dropped":         {topic: plainTopic("/local/q", consumer), change: dropExistingTopics},
+		"existing topics are dropped, spared": {topic: plainTopic("/local/q", consumer), change: dropExistingTopics, spare: true, stays: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, s *server) {
+				c, _ := s.gateway(test.change)
+				testcheck.Sleep(time.Second) // The first scan does not discover the topic.
+				s.createAs(test.topic)
+				testcheck.Must(t, c.ClaimAsEarlierRelease(s.ctx(), "q", ydb.TopicID(s.describe("/local/q").GetSelf())))
+
+				remove := c.Delete
+				if test.spare {
+					remove = c.DeleteSparingTopic
+				}
+				_, err := remove(s.ctx(), "q")
+				if left := s.describe("/local/q"); err != nil || (left != nil) != test.stays || len(left.GetConsumers()) > 0 {
+					t.Fatalf("the deletion returned %v, and left the topic %v", err, left)
+				}
+				if test.stays && test.change == nil {
+					s.wantForeign(c, "q")
+				}
+			})
+		})
+	}
+}
+
+func TestUnconfirmedClaimSurvivesChangesThroughItsQueue(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		testcheck.Sleep(time.Second) // The first scan does not discover the topic.
+		s.createAs(lookalikeTopic("/local/q", consumer))
+		testcheck.Must(t, c.ClaimAsEarlierRelease(s.ctx(), "q", ydb.TopicID(s.describe("/local/q").GetSelf())))
+		s.set(c, "q", "YdbMaxActivePartitions", "1")
+		s.set(c, "q", "YdbMinActivePartitions", "3")
+		c.HeldBack("/local/q", 100_000)
+		testcheck.Sleep(time.Minute)
+
+		s.deleteQueue(c, "q")
+		if left := s.describe("/local/q"); left != nil {
+			t.Errorf("the topic stays: %v", left)
+		}
+	}, topicd.Profile244, topicd.ProfileMain)
+}
+
+func TestConfirmedTopicStaysOursWhenItsSplittingIsPaused(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		q := s.createWith(c, "q", nil)
+		paused := &Ydb_Topic.AlterAutoPartitioningSettings{SetStrategy: new(Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_PAUSED)}
+		s.alter(&Ydb_Topic.AlterTopicRequest{Path: q.Topic, AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{AlterAutoPartitioningSettings: paused}})
+
+		s.deleteQueue(c, "q")
+		s.wantNewTopic(c, &q)
+	})
+}
+
+// neverSplits creates topics as a cluster does whose feature flag enable_topic_split_merge is off.
+type neverSplits struct {
+	Ydb_Topic_V1.TopicServiceClient
+}
+
+func (n neverSplits) CreateTopic(ctx context.Context, req *Ydb_Topic.CreateTopicRequest, opts ...grpc.CallOption) (*Ydb_Topic.CreateTopicResponse, error) {
+	req = proto.CloneOf(req)
+	req.PartitioningSettings = &Ydb_Topic.PartitioningSettings{MinActivePartitions: req.GetPartitioningSettings().GetMinActivePartitions()}
+	return n.TopicServiceClient.CreateTopic(ctx, req, opts...)
+}
+
+func TestClusterThatIgnoresAutopartitioningIsRefused(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(func(o *catalog.Options) {
+			withJournals(o)
+			o.Topics = neverSplits{s.topics}
+		})
+		for range 2 { // The second call would adopt a topic that the first has left.
+			_, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "q"})
+			if !errors.Is(err, catalog.ErrRejected) || !strings.Contains(err.Error(), "enable_topic_split_merge") {
+				t.Errorf("Create returned %v", err)
+			}
+			if left := s.describe("/local/q"); left != nil || c.Has("q") || len(c.OwnTopics()) > 0 {
+				t.Errorf("Create has left the topic %v, the queues %v and the remembered topics %v", left, names(c), c.OwnTopics())
+			}
+		}
+
+		s.createTopic("/local/existing")
+		s.wantForeign(c, "existing")
+	}, topicd.Profile251, topicd.ProfileMain)
+}
+
+func TestMarkedConsumerOfAnOlderTopicIsNoSignOfIgnoredAutopartitioning(t *testing.T) {
+	inBubble(t, func(_ *testing.T, s *server) {
+		req := plainTopic("/local/q", consumer)
+		req.Consumers[0].Attributes = ydb.GatewayMark()
+		s.createAs(req)
+		testcheck.Sleep(5 * time.Second)
+		allow := s.hide("/local/q")
+		s.leaveClaim("q")
+		allow()
+
+		c, _ := s.gateway(withJournals)
+		s.wantForeign(c, "q")
+	})
 }

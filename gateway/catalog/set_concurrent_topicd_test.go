@@ -2,18 +2,17 @@ package catalog_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
 
@@ -53,29 +52,12 @@ func TestConcurrentUpdatesLoseNothing(t *testing.T) {
 	})
 }
 
-// follow keeps the attribute of the last record that sets one, as a gateway of release 0.19 does.
-func (s *server) follow(attribute string) *atomic.Value {
-	last := new(atomic.Value)
-	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
-		request, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
-		for _, m := range request.GetWriteRequest().GetMessages() {
-			var record struct{ Set attributes }
-			if json.Unmarshal(m.GetData(), &record) == nil && record.Set[attribute] != "" {
-				last.Store(record.Set[attribute])
-			}
-		}
-		return topicd.Fault{}
-	})
-	return last
-}
-
 func TestUpdateThatFailsAfterARaceIsUndone(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *server) {
 		const speed = "YdbPartitionWriteSpeedBytes"
 		c, _ := s.gateway(nil)
 		other, _ := s.gateway(nil)
 		s.createWith(c, "q", attributes{speed: "1048576"})
-		lastPolicy := s.follow("Policy")
 
 		errTaken := errors.New("the label is taken")
 		_, err := c.Update(s.ctx(), "q", func(q catalog.Queue) (catalog.Edit, error) {
@@ -88,9 +70,6 @@ func TestUpdateThatFailsAfterARaceIsUndone(t *testing.T) {
 		q, _ := c.Cached("q")
 		if got := s.describe(q.Topic).GetPartitionWriteSpeedBytesPerSecond(); !errors.Is(err, errTaken) || q.Attributes["Policy"] != "deny" || got != 1048576 {
 			t.Errorf("Update returned %v, and left the attributes %v and the write speed %d", err, q.Attributes, got)
-		}
-		if last := lastPolicy.Load(); last != "deny" {
-			t.Errorf("a gateway that applies every set record has the policy %q", last)
 		}
 	})
 }
@@ -130,9 +109,8 @@ func TestVoidRecordIsUndoneAfterItsRequestHasEnded(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *server) {
 		c, _ := s.gateway(nil)
 		other, _ := s.gateway(nil)
-		s.createWith(c, "q", nil)
-		lastPolicy := s.follow("Policy")
-		lastPeriod := s.follow(unread)
+		q := s.createWith(c, "q", attributes{unread: "60"})
+		before := ydb.KeptUnread(s.describe(q.Topic), consumer)
 
 		ctx, cancel := context.WithCancel(s.ctx())
 		defer cancel()
@@ -146,12 +124,14 @@ func TestVoidRecordIsUndoneAfterItsRequestHasEnded(t *testing.T) {
 					return topicd.Fault{}
 				})
 			}
-			return onPolicy(attributes{"Policy": "allow", unread: "60"}), nil
+			return onPolicy(attributes{"Policy": "allow", unread: "1209600"}), nil
 		})
 
 		testcheck.Sleep(time.Second)
-		if !errors.Is(err, catalog.ErrUnavailable) || lastPolicy.Load() != "deny" || lastPeriod.Load() != nil {
-			t.Errorf("Update returned %v; a gateway that applies every set record has the policy %v and the period %v", err, lastPolicy.Load(), lastPeriod.Load())
+		q, _ = c.Cached("q")
+		kept := ydb.KeptUnread(s.describe(q.Topic), consumer)
+		if !errors.Is(err, catalog.ErrUnavailable) || q.Attributes["Policy"] != "deny" || q.Attributes[unread] != "60" || kept != before {
+			t.Errorf("Update returned %v, and left the attributes %v and a topic that keeps messages for %v", err, q.Attributes, kept)
 		}
 	})
 }
@@ -187,6 +167,39 @@ func TestConditionalUpdateEndsSoonAfterItsDeadline(t *testing.T) {
 		_, err := c.Update(ctx, "q", func(catalog.Queue) (catalog.Edit, error) { return onPolicy(attributes{"Policy": "allow"}), nil })
 		if took := time.Since(start); !errors.Is(err, catalog.ErrUnavailable) || took != 6*time.Second {
 			t.Errorf("Update returned %v after %v", err, took)
+		}
+	})
+}
+
+func TestConcurrentTagsStayWithinTheLimit(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *server) {
+		tags := func(prefix string, n int) attributes {
+			all := attributes{}
+			for i := range n {
+				all[fmt.Sprint(prefix, i)] = "v"
+			}
+			return all
+		}
+		c, _ := s.gateway(nil)
+		other, _ := s.gateway(nil)
+		s.createWith(c, "q", nil)
+
+		err := s.whileHeld(isRecord, func() error {
+			_, err := c.SetTags(s.ctx(), "q", tags("late", 1), nil)
+			return err
+		}, func() {
+			_, err := other.SetTags(s.ctx(), "q", tags("first", api.MaxTags), nil)
+			testcheck.Must(t, err)
+		})
+		if q, _ := c.Cached("q"); !errors.Is(err, api.ErrTooManyTags) || !maps.Equal(q.Tags, tags("first", api.MaxTags)) {
+			t.Errorf("SetTags returned %v, and left the tags %v", err, q.Tags)
+		}
+
+		// A queue that is above the limit can still lose tags.
+		_, _, err = c.Create(s.ctx(), catalog.CreateRequest{Name: "over", Tags: tags("k", 60)})
+		testcheck.Must(t, err)
+		if q, err := c.SetTags(s.ctx(), "over", nil, []string{"k0"}); err != nil || len(q.Tags) != 59 {
+			t.Errorf("removing a tag returned %v, and left %d tags", err, len(q.Tags))
 		}
 	})
 }

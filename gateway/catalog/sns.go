@@ -15,6 +15,7 @@ import (
 	"sqsgate/gateway/catalog/internal/scheme"
 	"sqsgate/internal/clock"
 	snsentry "sqsgate/internal/sns/entry"
+	"sqsgate/internal/ydb"
 )
 
 // deletesAtOnce is how many subscriptions of a deleted SNS topic are cleaned up concurrently.
@@ -154,7 +155,7 @@ func (s SNS) Check(ctx context.Context, name string) error {
 func (s SNS) DeleteIncarnation(ctx context.Context, q Queue) error {
 	e, err := s.log.ConfirmIncarnation(ctx, replica.Entry{Queue: q})
 	if err == nil {
-		_, err = s.deleter.delete(ctx, e)
+		_, err = s.deleter.delete(ctx, e, nil)
 	}
 	return err
 }
@@ -166,7 +167,7 @@ func (s SNS) Delete(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.deleter.deleteResolved(ctx, e, s.deleter.keepsTopic); err != nil {
+	if _, err := s.deleter.deleteResolved(ctx, e, &ydb.Description{}, s.deleter.keepsTopic(&e)); err != nil {
 		return err
 	}
 	topic, queue := snsentry.Split(name)

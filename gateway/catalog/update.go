@@ -14,7 +14,7 @@ import (
 )
 
 // settleGrace is how long an update may continue after its request has ended, to learn whether its record was void and
-// to undo it.
+// to undo its change of the topic.
 const settleGrace = 5 * time.Second
 
 // Edit is a change of attributes.
@@ -69,7 +69,7 @@ var errOutdated = errors.New("the attributes were changed concurrently")
 type update struct {
 	*setter
 	name string
-	// unsettled holds the attributes that only void records have set.
+	// unsettled holds the attributes for which the topic was altered, although only void records have set them.
 	unsettled map[string]bool
 }
 
@@ -87,7 +87,7 @@ func (u *update) run(ctx, settling context.Context, change func(Queue) (Edit, er
 		}
 
 		e, err = u.setAttributes(ctx, e, edit, func(ctx context.Context, r replica.Record, dependsOn []string) (replica.Outcome, error) {
-			r.If = replica.NewCondition(e.Attributes, dependsOn, readAt, len(u.unsettled) > 0)
+			r.If = replica.NewCondition(e.Attributes, dependsOn, readAt)
 			if r.If == nil {
 				return u.append(ctx, r)
 			}
@@ -96,7 +96,7 @@ func (u *update) run(ctx, settling context.Context, change func(Queue) (Edit, er
 			}
 			bounded, cancel := context.WithTimeout(settling, alterTime)
 			defer cancel()
-			return u.appendConditional(bounded, r)
+			return u.append(bounded, r)
 		})
 		if err == nil {
 			return e.Queue, nil
@@ -107,30 +107,14 @@ func (u *update) run(ctx, settling context.Context, change func(Queue) (Edit, er
 	}
 }
 
-// appendConditional writes a set record that may be void. Release 0.19 applies even a void record, and would expire
-// messages by its retention. A retention that is not itself part of the condition thus follows in a record of its own.
-func (u *update) appendConditional(ctx context.Context, r replica.Record) (replica.Outcome, error) {
-	isRetention := func(name string) bool {
-		return (name == attrRetention || name == attrTopicRetention) && r.If.Digests[name] == ""
-	}
-	retention := only(r, isRetention)
-	retention.If = nil
-
-	o, err := u.append(ctx, only(r, func(name string) bool { return !isRetention(name) }))
-	if err != nil || o.Verdict != replica.Applied || len(namesIn(&retention)) == 0 {
-		return o, err
-	}
-	return u.append(ctx, retention)
-}
-
 // append writes a set record, and keeps u.unsettled up to date.
 func (u *update) append(ctx context.Context, r replica.Record) (replica.Outcome, error) {
 	o, err := u.log.Append(ctx, r)
 	if err != nil {
 		return o, err
 	}
-	for _, name := range namesIn(&r) {
-		if o.Verdict == replica.Outdated {
+	for _, name := range slices.AppendSeq(slices.Clone(r.Remove), maps.Keys(r.Set)) {
+		if o.Verdict == replica.Outdated && altersTopic(name) {
 			u.unsettled[name] = true
 		} else {
 			delete(u.unsettled, name)
@@ -139,8 +123,7 @@ func (u *update) append(ctx context.Context, r replica.Record) (replica.Outcome,
 	return o, nil
 }
 
-// undo sets the unsettled attributes to their current values. Their topic may have been altered, and gateways of
-// release 0.19 have applied the void records.
+// undo sets the unsettled attributes to their current values, which alters the topic back.
 func (u *update) undo(now Queue) (Edit, error) {
 	edit := Edit{Set: map[string]string{}, DependsOn: slices.Sorted(maps.Keys(u.unsettled))}
 	for _, name := range edit.DependsOn {
@@ -149,16 +132,7 @@ func (u *update) undo(now Queue) (Edit, error) {
 	return edit, nil
 }
 
-// only returns the part of a set record that concerns the matching attributes.
-func only(r replica.Record, match func(name string) bool) replica.Record {
-	r.Set = maps.Clone(r.Set)
-	maps.DeleteFunc(r.Set, func(name, _ string) bool { return !match(name) })
-	r.Remove = slices.DeleteFunc(slices.Clone(r.Remove), func(name string) bool { return !match(name) })
-	r.Scope = r.Set[attrScope]
-	return r
-}
-
-// namesIn returns the attributes that a set record sets or removes.
-func namesIn(r *replica.Record) []string {
-	return slices.AppendSeq(slices.Clone(r.Remove), maps.Keys(r.Set))
+// altersTopic reports whether a change of the attribute alters the topic before it is recorded.
+func altersTopic(name string) bool {
+	return slices.Contains([]string{attrRetention, attrTopicRetention, attrMinPartitions, attrMaxPartitions, attrWriteSpeed}, name)
 }

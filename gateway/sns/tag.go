@@ -6,10 +6,13 @@ import (
 	"sqsgate/gateway/api"
 )
 
+// ErrTooManyTags is the SNS form of api.ErrTooManyTags.
+var ErrTooManyTags = Errorf(TagLimitExceeded, "Could not complete request: tag quota of per resource exceeded")
+
 // CheckTags validates the tags to be set, given the topic's current tags.
 func CheckTags(set, current map[string]string) error {
 	if len(merged(current, set)) > api.MaxTags {
-		return Errorf(TagLimitExceeded, "Could not complete request: tag quota of per resource exceeded")
+		return ErrTooManyTags
 	}
 	if err := api.CheckTags(set, nil); err != nil {
 		return Invalid("Tags Reason: %s", err)

@@ -6,11 +6,16 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/ydb"
 )
 
@@ -95,4 +100,70 @@ func TestCreateFails(t *testing.T) {
 	if _, err := new(ydb.TopicMaker).Create(t.Context(), server, wanted(), slog.New(slog.DiscardHandler)); !errors.Is(err, server.err) || len(server.tried) != 1 {
 		t.Errorf("%v after %q", err, server.tried)
 	}
+}
+
+// slowPicky takes a second to respond, and rejects a write speed above 1 if it is limited.
+type slowPicky struct {
+	picky
+	limited  bool
+	requests atomic.Int32
+}
+
+func (p *slowPicky) Create(_ context.Context, req *Ydb_Topic.CreateTopicRequest) (bool, error) {
+	p.requests.Add(1)
+	testcheck.Sleep(time.Second)
+	if p.limited && req.GetPartitionWriteSpeedBytesPerSecond() > 1 {
+		return false, rejection(Ydb.StatusIds_BAD_REQUEST)
+	}
+	return true, nil
+}
+
+func TestConcurrentCreationsShareTheRejections(t *testing.T) {
+	const topics = 16
+	for _, c := range []struct {
+		limited bool
+		// A second batch of topics wants another retention than the first.
+		requests [2]int32
+		took     [2]time.Duration
+	}{
+		{false, [2]int32{topics, topics}, [2]time.Duration{2 * time.Second, time.Second}},
+		{true, [2]int32{topics + 1, topics + 1}, [2]time.Duration{3 * time.Second, 3 * time.Second}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			server, maker := &slowPicky{limited: c.limited}, new(ydb.TopicMaker)
+			for batch := range 2 {
+				topic := wanted()
+				topic.Keeps = []ydb.Keep{{Availability: time.Duration(batch+1) * time.Hour}}
+				began := time.Now()
+				var creating sync.WaitGroup
+				for range topics {
+					creating.Go(func() {
+						if _, err := maker.Create(t.Context(), server, topic, slog.New(slog.DiscardHandler)); err != nil {
+							t.Error(err)
+						}
+					})
+				}
+				creating.Wait()
+				if requests, took := server.requests.Swap(0), time.Since(began); requests != c.requests[batch] || took != c.took[batch] {
+					t.Errorf("%+v: batch %d took %d requests and %v", c, batch, requests, took)
+				}
+			}
+		})
+	}
+}
+
+func TestWaitForTheFirstCreationEndsWithItsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, maker, logger := new(slowPicky), new(ydb.TopicMaker), slog.New(slog.DiscardHandler)
+		var first sync.WaitGroup
+		defer first.Wait()
+		first.Go(func() { _, _ = maker.Create(t.Context(), server, wanted(), logger) }) // It only holds up the second call.
+		synctest.Wait()
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+		if _, err := maker.Create(ctx, server, wanted(), logger); !errors.Is(err, context.DeadlineExceeded) || server.requests.Load() != 1 {
+			t.Errorf("Create returned %v after %d requests", err, server.requests.Load())
+		}
+	})
 }

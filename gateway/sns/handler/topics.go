@@ -203,6 +203,9 @@ func (h *Handler) TagResource(ctx context.Context, c *request.Call, r *sns.TagRe
 	if err == nil {
 		err = h.topics.TagTopic(ctx, t.Name, r.Tags, nil)
 	}
+	if errors.Is(err, api.ErrTooManyTags) { // A concurrent request has added tags.
+		err = sns.ErrTooManyTags
+	}
 	return &api.Nothing{}, ifMissing(err, ErrNoResource)
 }
 

@@ -8,23 +8,23 @@ import (
 
 // Condition makes a set record void if an attribute that its values depend on has changed.
 //
-// The values alone would decide that, but release 0.19 applies void records, and its snapshots can pass a void value on.
-// A gateway that starts from one would then reject every later record. ReadAt and Repeated let it accept the next.
+// The values alone would decide that, but a snapshot of release 0.19 can hold the value of a void record. A gateway that
+// starts from one would then reject every later record. ReadAt and Repeated let it accept the next.
 type Condition struct {
 	// Digests holds, by attribute, the digest of the value that the writer has read.
 	Digests map[string]string `json:"digests"`
 	// ReadAt is the position up to which the writer had read the log.
 	ReadAt int64 `json:"read_at"`
-	// Repeated means that the record follows a void one of the same change.
+	// Repeated means that the record follows a void one of the same change. Only release 0.20 wrote it.
 	Repeated bool `json:"repeated,omitempty"`
 }
 
 // NewCondition returns the condition that the named attributes keep their values, or nil if there are no names.
-func NewCondition(attributes map[string]string, names []string, readAt int64, repeated bool) *Condition {
+func NewCondition(attributes map[string]string, names []string, readAt int64) *Condition {
 	if len(names) == 0 {
 		return nil
 	}
-	c := &Condition{Digests: make(map[string]string, len(names)), ReadAt: readAt, Repeated: repeated}
+	c := &Condition{Digests: make(map[string]string, len(names)), ReadAt: readAt}
 	for _, name := range names {
 		c.Digests[name] = digestOf(attributes[name])
 	}

@@ -25,7 +25,8 @@ func TestConditionsAfterAnySnapshot(t *testing.T) {
 	}
 	replace := func(from, to string, readAt int64, repeated bool) Record {
 		r := set("Policy", to)
-		r.If = NewCondition(map[string]string{"Policy": from}, []string{"Policy"}, readAt, repeated)
+		r.If = NewCondition(map[string]string{"Policy": from}, []string{"Policy"}, readAt)
+		r.If.Repeated = repeated
 		return r
 	}
 	steps := []struct {

@@ -8,12 +8,16 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// maxOwnTopics bounds state.ownTopics. A topic that does not fit counts as another application's.
-const maxOwnTopics = 20_000
+const (
+	// maxOwnTopics bounds state.ownTopics. A topic that does not fit counts as another application's.
+	maxOwnTopics = 20_000
+	// maxDeletedQueues bounds OwnTopic.Deleted. The successor of a queue that does not fit starts at the oldest message.
+	maxDeletedQueues = 100
+)
 
 // OwnTopic identifies a topic that a gateway has created, and that may have outlived its entries.
 //
-// No record's effect depends on these topics, so gateways need not agree on them. A gateway that knows one copies its
+// No record's verdict depends on these topics, so gateways need not agree on them. A gateway that knows one copies its
 // salt into the create record of the topic's next entry.
 type OwnTopic struct {
 	// Path is relative to the database.
@@ -21,6 +25,15 @@ type OwnTopic struct {
 	// Created is the topic's ydb.TopicID.
 	Created string `json:"topic_created"`
 	IDSalt  uint64 `json:"id_salt,string"`
+	// Deleted lists the queues that were deleted from the topic, oldest first. It is shared and must not be modified.
+	Deleted []deletedQueue `json:"deleted,omitempty"`
+}
+
+// deletedQueue says where the next queue with this consumer starts.
+type deletedQueue struct {
+	Consumer string `json:"consumer"`
+	// Ends holds the end offsets at the deletion, by partition ID.
+	Ends map[int64]int64 `json:"ends"`
 }
 
 // ClaimsTopic reports whether e is an incomplete queue that was recorded in order to create its topic. Its salt proves
@@ -40,7 +53,40 @@ func (s *state) rememberTopic(e *Entry) {
 	if ydb.Predates(e.TopicCreated, earlier.Created) || (!known && len(s.ownTopics) >= maxOwnTopics) {
 		return
 	}
-	s.ownTopics[relative] = OwnTopic{Path: relative, Created: e.TopicCreated, IDSalt: e.IDSalt}
+
+	own := OwnTopic{Path: relative, Created: e.TopicCreated, IDSalt: e.IDSalt}
+	if own.Created == earlier.Created {
+		own.Deleted = earlier.Deleted
+	}
+	s.ownTopics[relative] = own
+}
+
+// rememberedTopic returns the topic of e, if it is remembered.
+func (s *state) rememberedTopic(e *Entry) (OwnTopic, bool) {
+	own, known := s.ownTopics[s.names.Relative(e.Topic)]
+	return own, known && own.Created == e.TopicCreated
+}
+
+// rememberEnds notes where the topic ended when the queue e was deleted.
+func (s *state) rememberEnds(e *Entry, ends map[int64]int64) {
+	own, known := s.rememberedTopic(e)
+	if !known || len(ends) == 0 {
+		return
+	}
+
+	others := slices.DeleteFunc(slices.Clone(own.Deleted), func(q deletedQueue) bool { return q.Consumer == e.Consumer })
+	own.Deleted = append(others[max(0, len(others)+1-maxDeletedQueues):], deletedQueue{Consumer: e.Consumer, Ends: ends})
+	s.ownTopics[own.Path] = own
+}
+
+// startOf returns the Queue.Start of an entry that is being bound.
+func (s *state) startOf(e *Entry) map[int64]int64 {
+	own, known := s.rememberedTopic(e)
+	i := slices.IndexFunc(own.Deleted, func(q deletedQueue) bool { return q.Consumer == e.Consumer })
+	if !known || i < 0 {
+		return nil
+	}
+	return own.Deleted[i].Ends
 }
 
 func (s *state) storedOwnTopics() []OwnTopic {
@@ -51,21 +97,21 @@ func (s *state) storedOwnTopics() []OwnTopic {
 	return list
 }
 
-// KnownSalt returns the salt of the topic with this absolute path and ydb.TopicID, if the log shows that a gateway has
-// created it. Otherwise it returns 0.
-func (v *View) KnownSalt(topic, id string) uint64 {
+// KnownSalt returns the salt of the topic with this absolute path and ydb.TopicID, if the log says that a gateway has
+// created it.
+func (v *View) KnownSalt(topic, id string) (salt uint64, known bool) {
 	for _, e := range v.EntriesOn(topic) {
 		if e.OnOwnTopic() && !e.ClaimsTopic() && !e.IsSubscription() && ydb.SameTopic(e.TopicCreated, id) {
-			return e.IDSalt
+			return e.IDSalt, true
 		}
 	}
 
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	if own := v.state.ownTopics[v.names.Relative(topic)]; own.Created == id {
-		return own.IDSalt
+	if own, ok := v.state.ownTopics[v.names.Relative(topic)]; ok && own.Created == id {
+		return own.IDSalt, true
 	}
-	return 0
+	return 0, false
 }
 
 // OwnTopics returns the remembered topics by the absolute path of their directory.
@@ -85,7 +131,7 @@ func (v *View) OwnTopics() map[string][]OwnTopic {
 func (l *Log) ForgetOwnTopic(own OwnTopic) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.state.ownTopics[own.Path] == own {
+	if l.state.ownTopics[own.Path].Created == own.Created {
 		delete(l.state.ownTopics, own.Path)
 	}
 }

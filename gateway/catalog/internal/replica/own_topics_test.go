@@ -1,6 +1,10 @@
 package replica
 
-import "testing"
+import (
+	"fmt"
+	"slices"
+	"testing"
+)
 
 func TestSaltOfABoundQueue(t *testing.T) {
 	claim := Record{Op: OpCreate, Name: "t", Incarnation: 1, IDSalt: 7}
@@ -64,8 +68,57 @@ func TestRememberedTopics(t *testing.T) {
 		snapshot := s.snapshot(int64(len(c.log)))
 		view := View{names: names, state: newState(names)}
 		view.state.restore(&snapshot)
-		if got := view.KnownSalt("/local/queues/t", "5/2"); got != c.want {
+		if got, known := view.KnownSalt("/local/queues/t", "5/2"); got != c.want || known != (c.want != 0) {
 			t.Errorf("%s: the salt is %d, want %d", c.name, got, c.want)
+		}
+	}
+}
+
+func TestStartOfARecreatedQueue(t *testing.T) {
+	create := func(name, topicID string) Record {
+		return Record{Op: OpCreate, Name: name, Incarnation: 1, IDSalt: 8, Bound: true, TopicCreated: topicID}
+	}
+	deleted := func(name string, end int64) []Record {
+		r := Record{Op: OpDelete, Name: name, Incarnation: 1}
+		if end > 0 {
+			r.Ends = map[int64]int64{0: end}
+		}
+		return []Record{create(name, "5/2"), r, {Op: OpDeleted, Name: name, Incarnation: 1}}
+	}
+	others := func(n int) (log []Record) {
+		for i := range n {
+			log = append(log, deleted(fmt.Sprint("t@c", i), 9)...)
+		}
+		return log
+	}
+	vanished := []Record{create("t", "5/2"), {Op: OpForget, Name: "t", Incarnation: 1}}
+
+	for _, c := range []struct {
+		name    string
+		log     []Record
+		topicID string
+		want    int64
+	}{
+		{"deleted", deleted("t", 3), "5/2", 3},
+		{"deleted twice", slices.Concat(deleted("t", 3), deleted("t", 5)), "5/2", 5},
+		{"then deleted without offsets", slices.Concat(deleted("t", 3), deleted("t", 0)), "5/2", 3},
+		{"vanished", vanished, "5/2", 0},
+		{"deleted, then vanished", slices.Concat(deleted("t", 3), vanished), "5/2", 3},
+		{"another consumer", deleted("t@b", 3), "5/2", 0},
+		{"a later topic", deleted("t", 3), "6/3", 0},
+		{"a later topic that is remembered", append(deleted("t", 3), create("t@b", "6/3"), Record{Op: OpDelete, Name: "t@b", Incarnation: 1}), "6/3", 0},
+		{"the oldest that fits", slices.Concat(deleted("t", 3), others(maxDeletedQueues-1)), "5/2", 3},
+		{"too many deleted since", slices.Concat(deleted("t", 3), others(maxDeletedQueues)), "5/2", 0},
+	} {
+		s := newState(testNames())
+		for i, r := range append(slices.Clip(c.log), create("t", c.topicID)) { // A snapshot follows each record.
+			s.apply(int64(i), &r)
+			snapshot := s.snapshot(int64(i + 1))
+			s = newState(testNames())
+			s.restore(&snapshot)
+		}
+		if q := s.queues["t"]; !q.Bound || q.Start[0] != c.want {
+			t.Errorf("%s: the queue is %+v, want the start %d", c.name, q, c.want)
 		}
 	}
 }

@@ -162,7 +162,7 @@ func split(whole *Record, id string) []Record {
 		p.Tasks = append(p.Tasks, whole.Tasks[i])
 	}
 	for _, own := range whole.OwnTopics {
-		p := room(storedOverhead + len(own.Path))
+		p := room(own.size())
 		p.OwnTopics = append(p.OwnTopics, own)
 	}
 	for i := range parts {
@@ -172,18 +172,29 @@ func split(whole *Record, id string) []Record {
 	return parts
 }
 
-const storedOverhead = 300 // approximate bytes of field names and numbers
+const (
+	storedOverhead = 300 // approximate bytes of field names and numbers
+	offsetBytes    = 32  // approximate bytes of a partition ID with its offset
+)
 
 // size estimates the encoded size of the queue in bytes.
 func (q *storedQueue) size() int {
-	n := storedOverhead + len(q.Name)
+	n := storedOverhead + len(q.Name) + offsetBytes*len(q.Start)
 	if q.SNS != nil {
-		n += storedOverhead + len(q.SNS.Topic) + 32*(len(q.SNS.Start)+len(q.SNS.Cut))
+		n += storedOverhead + len(q.SNS.Topic) + offsetBytes*(len(q.SNS.Start)+len(q.SNS.Cut))
 	}
 	for _, m := range []map[string]string{q.Attributes, q.Tags} {
 		for key, value := range m {
 			n += len(key) + len(value) + 8
 		}
+	}
+	return n
+}
+
+func (t *OwnTopic) size() int {
+	n := storedOverhead + len(t.Path)
+	for _, q := range t.Deleted {
+		n += len(q.Consumer) + offsetBytes*(1+len(q.Ends))
 	}
 	return n
 }

@@ -63,19 +63,12 @@ func TestOwnTopicGoesWithItsLastUser(t *testing.T) {
 	}
 }
 
-func TestWarningOfATopicThatStaysWithoutAQueue(t *testing.T) {
+func TestOwnTopicGoesWithAQueueThatHasLostItsConsumer(t *testing.T) {
 	t.Parallel()
-	log := new(testcheck.Log)
-	teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
 		s.CreateQueue("t", nil)
 		s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/t", DropConsumers: []string{api.DefaultConsumer}})
 
-		s.Call("DeleteQueue", object{"QueueUrl": "t"})
-		if got := log.Lines("stays without a queue", "'ydb topic drop /local/t'"); len(got) != 1 {
-			t.Errorf("the log has the warnings %q, want 1", got)
-		}
-
-		s.CreateQueue("t", nil)
 		s.Call("DeleteQueue", object{"QueueUrl": "t"})
 		s.WantNoYDBTopic("/local/t")
 	})
