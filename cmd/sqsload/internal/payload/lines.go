@@ -41,7 +41,7 @@ func (l *Line) Size() int {
 	return size
 }
 
-// The errors of these functions continue a sentence about the line.
+// parser parses a line that is valid JSON. Its errors continue a sentence about the line.
 type parser func(text []byte) (Line, error)
 
 var errNotText = errors.New("is not UTF-8 text, or has a character that SQS does not allow")

@@ -18,12 +18,15 @@ import (
 const shape = `a line must come from sqsgate peek --json, or look like {"body":{"text":"…"},"attributes":[{"name":"…","value":"…"}]}; ` +
 	"pass plain bodies with --body-file"
 
+// maxAttributes bounds a line's attributes, because each is compared with all the others.
+const maxAttributes = 100
+
 // message has the members of a line of `sqsgate peek --json` that a load uses.
 type message struct {
 	Body struct {
 		Text       *string `json:"text"`
 		Base64     []byte  `json:"base64"`
-		StoredSize *int    `json:"stored_size"`
+		StoredSize any     `json:"stored_size"` // only marks an export
 		Truncated  bool    `json:"truncated"`
 	} `json:"body"`
 	Attributes []struct {
@@ -123,14 +126,13 @@ func parseMessage(text []byte) (Line, error) {
 	case line.TopicOnly != "":
 	case len(line.Attributes) > codec.MaxSentAttributes:
 		line.TopicOnly = fmt.Sprintf("has %d attributes, but SQS allows %d", len(line.Attributes), codec.MaxSentAttributes)
-	case len(line.Body) == 0 || !codec.ValidBody(line.Body):
-		line.TopicOnly = "has an empty or binary body, which SQS does not allow"
+	case len(line.Body) == 0:
+		line.TopicOnly = "has an empty body, which SQS does not allow"
+	case !codec.ValidBody(line.Body):
+		line.TopicOnly = "has a body that is binary, or has a control character that SQS does not allow"
 	}
 	return line, nil
 }
-
-// maxAttributes is the limit of package topicclient.
-const maxAttributes = 100
 
 func decodeValue(name, text string, isBase64 bool) ([]byte, error) {
 	if !isBase64 {
@@ -163,14 +165,17 @@ func (l *Line) addAttribute(a codec.Attribute) error {
 
 // addStandIn adds an attribute of about the same size as a header that SQS forbids, which topicclient cannot write either.
 func (l *Line) addStandIn(name string, value []byte) {
-	a := codec.Attribute{Name: fmt.Sprint("sqsload", len(l.Attributes)), DataType: "Binary", Value: value}
+	a := codec.Attribute{Name: fmt.Sprint("sqsload", len(l.Attributes)), DataType: "String", Value: value}
 	a.Name += strings.Repeat("_", max(min(len(name), limits.MaxAttributeNameLength)-len(a.Name), 0))
 	if len(value) == 0 {
-		a.Value = []byte{0}
+		a.Value = []byte("-")
+	}
+	if !codec.ValidBody(value) {
+		a.DataType = "Binary"
 	}
 
 	l.Attributes = append(l.Attributes, a)
 	if l.TopicOnly == "" {
-		l.TopicOnly = fmt.Sprintf("has the header %.100q, but SQS forbids its name, its repetition or its empty value", name)
+		l.TopicOnly = fmt.Sprintf("has the header %+.100q, but SQS forbids its name, its repetition or its empty value", name)
 	}
 }

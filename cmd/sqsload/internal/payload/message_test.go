@@ -14,7 +14,7 @@ import (
 )
 
 // exported is a line of `sqsgate peek --json`, with a member that a later release might add.
-const exported = `{"id":"1","future":true,"attributes":[],"body":{"text":"paid","size":4,"stored_size":4}}`
+const exported = `{"id":"1","future":true,"attributes":[],"body":{"text":"paid","size":4,"stored_size":4.0}}`
 
 func export(t *testing.T, m operator.Message) string {
 	t.Helper()
@@ -56,7 +56,7 @@ func TestReadMessages(t *testing.T) {
 		}},
 		{
 			Number: 5, Body: []byte{255}, TopicOnly: `has the header "application:tenant", but SQS forbids its name, its repetition or its empty value`,
-			Attributes: []codec.Attribute{{Name: "sqsload0__________", DataType: "Binary", Value: []byte{255}}, {Name: "sqsload1", DataType: "Binary", Value: []byte{0}}},
+			Attributes: []codec.Attribute{{Name: "sqsload0__________", DataType: "Binary", Value: []byte{255}}, {Name: "sqsload1", DataType: "String", Value: []byte("-")}},
 		},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -69,9 +69,9 @@ func TestLinesThatNeedTheTopicAPI(t *testing.T) {
 		withAttributes(10):                                               "",
 		withAttributes(11):                                               "has 11 attributes, but SQS allows 10",
 		withAttributes(maxAttributes):                                    "has 100 attributes",
-		`{"body":{"text":""}}`:                                           "empty or binary body",
-		`{"body":{"text":"\u0001"}}`:                                     "empty or binary body",
-		`{"body":{"base64":"/w=="}}`:                                     "empty or binary body",
+		`{"body":{"text":""}}`:                                           "empty body",
+		`{"body":{"text":"\u0001"}}`:                                     "control character",
+		`{"body":{"base64":"/w=="}}`:                                     "is binary",
 		withAttribute(`"name":"a:b","value":"v"`):                        `header "a:b"`,
 		withAttribute(`"name":"a"`):                                      `header "a"`,
 		withAttribute(`"name":"a","value":"1"},{"name":"a","value":"2"`): `header "a"`,
