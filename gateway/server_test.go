@@ -20,10 +20,13 @@ import (
 	"sqsgate/internal/connlimit"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/ydb"
+	"sqsgate/internal/ydb/inprocess"
 )
 
 // noDatabase returns a connection whose calls all fail.
-func noDatabase(name string) *ydb.Conn { return ydb.InProcess(name, func(grpc.ServiceRegistrar) {}) }
+func noDatabase(name string) *ydb.Conn {
+	return ydb.InProcess(name, inprocess.NewChannel(), func(grpc.ServiceRegistrar) {})
+}
 
 // newTestServer returns a Server that has no topic server, and whose catalog does not run.
 func newTestServer(t testing.TB, change func(*Options)) *Server {

@@ -23,6 +23,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"sqsgate/internal/ydb"
+	"sqsgate/internal/ydb/inprocess"
 )
 
 // scripted is a fake topic service with one topic. It implements the rules that matter to a writer, and
@@ -115,7 +116,7 @@ func (s *scripted) addPart(i Info) *scriptedPart {
 }
 
 func (s *scripted) client() Ydb_Topic_V1.TopicServiceClient {
-	return ydb.InProcess("/local", func(r grpc.ServiceRegistrar) {
+	return ydb.InProcess("/local", inprocess.NewChannel(), func(r grpc.ServiceRegistrar) {
 		Ydb_Topic_V1.RegisterTopicServiceServer(r, s)
 	}).Topics()
 }

@@ -12,6 +12,7 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/ydb"
+	"sqsgate/internal/ydb/inprocess"
 )
 
 // The actions that a key may be limited to are those that the gateway serves. Package config cannot
@@ -40,7 +41,7 @@ func TestKeysKnowTheActions(t *testing.T) {
 // idleServer returns a server that has no topic server, and whose catalog does not run.
 func idleServer(t *testing.T) *gateway.Server {
 	t.Helper()
-	s, err := gateway.New(gateway.Options{Conn: ydb.InProcess("/local", func(grpc.ServiceRegistrar) {})})
+	s, err := gateway.New(gateway.Options{Conn: ydb.InProcess("/local", inprocess.NewChannel(), func(grpc.ServiceRegistrar) {})})
 	testcheck.Must(t, err)
 	t.Cleanup(func() { testcheck.Must(t, s.Close(context.Background())) })
 	return s

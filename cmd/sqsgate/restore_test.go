@@ -19,6 +19,7 @@ import (
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/ydb"
+	"sqsgate/internal/ydb/inprocess"
 	"sqsgate/topicd"
 )
 
@@ -50,7 +51,7 @@ func startLogged(t *testing.T, server *testserver.Server, flags ...string) (*emb
 	t.Helper()
 	log := new(testcheck.Log)
 	connect := func(p *gatewayProcess, _ context.Context) error {
-		p.conn = ydb.InProcess("/local", server.Register)
+		p.conn = ydb.InProcess("/local", inprocess.NewChannel(), server.Register)
 		p.log = slog.New(slog.NewTextHandler(log, nil))
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 
 	"sqsgate/config"
 	"sqsgate/internal/ydb"
+	"sqsgate/internal/ydb/cloud"
 )
 
 // Options returns the address, the credentials and the TLS files of resolved settings. log may be nil.
@@ -25,6 +26,7 @@ func Options(cfg config.Config, log *slog.Logger) ydb.Options {
 		IAMEndpoint:           cfg.YDBIAMEndpoint,
 		Metadata:              cfg.YDBMetadataCredentials,
 		MetadataURL:           cfg.YDBMetadataURL,
+		Cloud:                 cloud.Logins{},
 		OAuth2KeyFile:         cfg.YDBOAuth2KeyFile,
 		CertFile:              cfg.YDBClientCertFile,
 		KeyFile:               cfg.YDBClientKeyFile,

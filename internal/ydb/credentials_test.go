@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/ydb/cloud"
 )
 
 // logins returns, for each kind of credentials, options that point at fakes served by an issuer,
@@ -186,6 +187,7 @@ func TestBadCredentialFiles(t *testing.T) {
 		{Options{CertFile: good.certFile, KeyFile: expired.keyFile}, expired.keyFile, "does not match"},
 	} {
 		test.options.DSN, test.options.IAMEndpoint = "grpcs://"+unused+"/local", unused
+		test.options.Cloud = cloud.Logins{}
 		text := fmt.Sprint(CheckOptions(test.options))
 		if !strings.Contains(text, test.file) || !strings.Contains(text, test.want) {
 			t.Errorf("got %s, want the file and %q", text, test.want)

@@ -21,11 +21,13 @@ import (
 
 	"sqsgate/internal/retry"
 	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/ydb/cloud"
 )
 
 func dial(t *testing.T, o Options) *Conn {
 	t.Helper()
 	o.ProbeInterval = cmp.Or(o.ProbeInterval, 50*time.Millisecond)
+	o.Cloud = cloud.Logins{}
 	o.MaxBackoff = 200 * time.Millisecond
 	o.ConnectTimeout = 2 * time.Second
 	c, err := Dial(t.Context(), o)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync"
 
-	"github.com/fullstorydev/grpchan/inprocgrpc"
 	"google.golang.org/grpc"
 )
 
@@ -141,7 +140,7 @@ type directTransport struct {
 }
 
 // withDirect registers services whose streams have the Direct fast path.
-type withDirect struct{ grpc.ServiceRegistrar }
+type withDirect struct{ Channel }
 
 func (r withDirect) RegisterService(desc *grpc.ServiceDesc, service any) {
 	out := *desc
@@ -150,7 +149,7 @@ func (r withDirect) RegisterService(desc *grpc.ServiceDesc, service any) {
 		serve := out.Streams[i].Handler
 		out.Streams[i].Handler = func(service any, stream grpc.ServerStream) error {
 			ctx := stream.Context()
-			client, ok := inprocgrpc.ClientContext(ctx).Value(directKey{}).(*Direct)
+			client, ok := r.ClientContext(ctx).Value(directKey{}).(*Direct)
 			if !ok {
 				return serve(service, stream)
 			}
@@ -159,5 +158,5 @@ func (r withDirect) RegisterService(desc *grpc.ServiceDesc, service any) {
 			return serve(service, &directServer{ServerStream: stream, direct: direct, ctx: ctx})
 		}
 	}
-	r.ServiceRegistrar.RegisterService(&out, service)
+	r.Channel.RegisterService(&out, service)
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/grpc"
+
+	"sqsgate/internal/ydb/inprocess"
 )
 
 // taker is a topic service whose write stream accepts every other offered message, and receives the
@@ -56,7 +58,7 @@ func seqOf(m any) int64 {
 // Offered and sent messages arrive in order, each exactly once.
 func TestDirectKeepsTheOrder(t *testing.T) {
 	s := &taker{got: make(chan int64, 1000)}
-	c := InProcess("/local", func(r grpc.ServiceRegistrar) { Ydb_Topic_V1.RegisterTopicServiceServer(r, s) })
+	c := InProcess("/local", inprocess.NewChannel(), func(r grpc.ServiceRegistrar) { Ydb_Topic_V1.RegisterTopicServiceServer(r, s) })
 	stream, err := c.Topics().StreamWrite(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -96,7 +98,7 @@ func TestDirectKeepsTheOrder(t *testing.T) {
 
 // A server that does not use Direct receives its messages on the stream.
 func TestNoDirectWithoutTake(t *testing.T) {
-	c := InProcess("/local", (&server{}).register)
+	c := InProcess("/local", inprocess.NewChannel(), (&server{}).register)
 	stream, err := c.Topics().StreamWrite(t.Context())
 	if err != nil {
 		t.Fatal(err)

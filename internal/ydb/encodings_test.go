@@ -5,6 +5,7 @@ import (
 
 	"sqsgate/internal/certs/testca"
 	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/ydb/cloud"
 )
 
 func TestFilesWithAByteOrderMark(t *testing.T) {
@@ -15,7 +16,7 @@ func TestFilesWithAByteOrderMark(t *testing.T) {
 
 	testcheck.InEachEncoding(t, func(t *testing.T, save func(string) string) {
 		for _, o := range []Options{
-			{ServiceAccountKeyFile: save(account), IAMEndpoint: unused},
+			{ServiceAccountKeyFile: save(account), IAMEndpoint: unused, Cloud: cloud.Logins{}},
 			{OAuth2KeyFile: save(oauth2Key("http://" + unused))},
 			{CAFile: save(string(ca.PEM)), CertFile: save(string(pair.Cert)), KeyFile: save(string(pair.Key))},
 		} {

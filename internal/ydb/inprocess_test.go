@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"runtime"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"weak"
@@ -12,14 +11,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/testing/protocmp"
-	"google.golang.org/protobuf/types/known/emptypb"
+
+	"sqsgate/internal/ydb/inprocess"
 )
 
 func TestInProcessUnary(t *testing.T) {
 	s := &server{}
-	c := InProcess("/local", s.register)
+	c := InProcess("/local", inprocess.NewChannel(), s.register)
 	req := &Ydb_Topic.DropTopicRequest{Path: "/local/q"}
 	resp, err := c.Topics().DropTopic(t.Context(), req)
 	if err != nil {
@@ -43,7 +42,7 @@ func TestInProcessUnary(t *testing.T) {
 }
 
 func TestInProcessStream(t *testing.T) {
-	c := InProcess("/local", (&server{}).register)
+	c := InProcess("/local", inprocess.NewChannel(), (&server{}).register)
 	stream, err := c.Topics().StreamWrite(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -68,46 +67,8 @@ func TestInProcessStream(t *testing.T) {
 	}
 }
 
-func TestHandOverSharesWithoutCopying(t *testing.T) {
-	in := writeRequest([]byte("body"))
-	out := &Ydb_Topic.StreamWriteMessage_FromClient{}
-	if err := (handOver{}).Copy(out, in); err != nil {
-		t.Fatal(err)
-	}
-	if !proto.Equal(in, out) {
-		t.Errorf("got %v, want %v", out, in)
-	}
-	if &in.GetWriteRequest().GetMessages()[0].GetData()[0] != &out.GetWriteRequest().GetMessages()[0].GetData()[0] {
-		t.Error("the data was copied")
-	}
-	if err := (handOver{}).Copy(&emptypb.Empty{}, &emptypb.Empty{}); err != nil {
-		t.Errorf("empty message: %v", err)
-	}
-	if err := (handOver{}).Copy(&emptypb.Empty{}, in); err == nil {
-		t.Error("a message of another type was taken")
-	}
-}
-
-// One message may go to many receivers that each inspect it through reflection, which writes the
-// message state. The test is meaningful under -race.
-func TestHandOverOneMessageToMany(t *testing.T) {
-	in := writeRequest([]byte("body"))
-	var wg sync.WaitGroup
-	for range 8 {
-		wg.Go(func() {
-			out := &Ydb_Topic.StreamWriteMessage_FromClient{}
-			if err := (handOver{}).Copy(out, in); err != nil {
-				t.Error(err)
-			}
-			_ = proto.Size(out) // for its effect on the state
-			_ = in.String()
-		})
-	}
-	wg.Wait()
-}
-
 func BenchmarkInProcessUnary(b *testing.B) {
-	c := InProcess("/local", (&server{}).register)
+	c := InProcess("/local", inprocess.NewChannel(), (&server{}).register)
 	req := &Ydb_Topic.DropTopicRequest{Path: "/local/q"}
 	b.ReportAllocs()
 	for b.Loop() {
@@ -120,7 +81,7 @@ func BenchmarkInProcessUnary(b *testing.B) {
 func BenchmarkInProcessStream(b *testing.B) {
 	for _, size := range []int{1 << 10, 256 << 10} {
 		b.Run(fmt.Sprintf("round_trip_%dKiB", size>>10), func(b *testing.B) {
-			c := InProcess("/local", (&server{}).register)
+			c := InProcess("/local", inprocess.NewChannel(), (&server{}).register)
 			stream, err := c.Topics().StreamWrite(b.Context())
 			if err != nil {
 				b.Fatal(err)
@@ -149,7 +110,7 @@ func TestEndedStreamIsFreed(t *testing.T) {
 		freed = weak.Make(o)
 		ctx, cancel := context.WithCancel(context.WithValue(t.Context(), ownerKey{}, o))
 		defer cancel()
-		stream, err := InProcess("/local", new(server).register).Topics().StreamRead(ctx)
+		stream, err := InProcess("/local", inprocess.NewChannel(), new(server).register).Topics().StreamRead(ctx)
 		if err != nil {
 			t.Fatal(err)
 		}

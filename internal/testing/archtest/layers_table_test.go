@@ -22,7 +22,7 @@ var layers = []layer{
 	{"cmd/sqsload", []string{"cmd/sqsload/...", "codec", "codec/limits", "topicclient", "internal/certs", "internal/certs/testca", "internal/human", "internal/retry", "internal/textfile", "internal/uplot", "internal/version", "internal/ydb"}, "a client of any SQS and Topic API server"},
 
 	{"config", []string{"gateway/api", "gateway/sns", "gateway/sns/declared", "codec", "internal/human", "internal/textfile", "internal/yamlalias"}, "settings are plain data; names and numbers come from where they are used"},
-	{"config/ydbsettings", []string{"config", "internal/ydb"}, "translates settings into the options of a connection"},
+	{"config/ydbsettings", []string{"config", "internal/ydb", "internal/ydb/cloud"}, "translates settings into the options of a connection"},
 
 	{"gateway", []string{"gateway/...", "consumer/...", "partition/...", "codec/...", "internal/..."}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
 	{"gateway/admin", []string{"gateway/api", "gateway/browser", "gateway/catalog", "gateway/operator", "gateway/sns", "gateway/sns/topics", "gateway/wire", "internal/..."}, "the admin port; it is given the gateway as interfaces"},
@@ -124,7 +124,7 @@ var layers = []layer{
 	{"internal/testing/testgateway", []string{"gateway", "gateway/catalog", "partition", "codec", "topicd", "internal/testing/testcheck", "internal/testing/testpipe", "internal/testing/testserver", "internal/testing/testsize"}, "only for the tests of the client libraries"},
 	{"internal/testing/testpipe", nil, "a leaf"},
 	{"internal/testing/testport", []string{"internal/testing/testcheck"}, "only for tests"},
-	{"internal/testing/testserver", []string{"codec", "topicd", "internal/testing/testcheck", "internal/testing/testsize", "internal/ydb"}, "only for tests"},
+	{"internal/testing/testserver", []string{"codec", "topicd", "internal/testing/testcheck", "internal/testing/testsize", "internal/ydb", "internal/ydb/inprocess"}, "only for tests"},
 	{"internal/testing/testsize", []string{"internal/testing/testcheck"}, "only for tests"},
 	{"internal/testing/topictest", nil, "the conformance suite of a topic server"},
 	{"internal/textfile", nil, "a leaf"},
@@ -136,6 +136,8 @@ var layers = []layer{
 	{"internal/version", nil, "a leaf"},
 	{"internal/yamlalias", nil, "a leaf"},
 	{"internal/ydb", []string{"internal/human", "internal/ondemand", "internal/repeats", "internal/retry", "internal/textfile", "internal/ydb/turns"}, "the one way to the Topic API"},
+	{"internal/ydb/cloud", nil, "a leaf"},
+	{"internal/ydb/inprocess", nil, "a leaf"},
 	{"internal/ydb/turns", nil, "a leaf"},
 
 	{"e2e", nil, "only tests"},

@@ -106,8 +106,8 @@ func TestLibrariesInOnePlace(t *testing.T) {
 		places  []string
 	}{
 		{"github.com/ydb-platform/ydb-go-sdk", []string{"internal/ydb", "internal/testing/topictest", "cmd/sqsload/internal/topic", "topicclient", "e2e"}}, // the load test's clients are users of the SDK
-		{"github.com/ydb-platform/ydb-go-yc", []string{"internal/ydb"}},
-		{"github.com/fullstorydev/grpchan", []string{"internal/ydb"}},
+		{"github.com/ydb-platform/ydb-go-yc", []string{"internal/ydb/cloud"}},
+		{"github.com/fullstorydev/grpchan", []string{"internal/ydb/inprocess"}},
 		{"github.com/cockroachdb/pebble", []string{"topicd", "e2e", "internal/testing/testgateway", "internal/testing/testserver"}},
 		{"github.com/aws", []string{"cmd/sqsload", "cmd/sqsimport", "e2e", "internal/testing/testgateway", "publisher", "worker"}},
 		{"github.com/alecthomas/kong", []string{"config", "cmd", "internal/testing/testcluster"}},

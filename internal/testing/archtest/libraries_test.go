@@ -17,7 +17,7 @@ func TestClientLibrariesLinkOnlyWhatTheyNeed(t *testing.T) {
 		"worker":      append([]string{"expvar", "net/http/pprof"}, withoutYDB...),
 		"codec":       append([]string{"expvar", "net/http/pprof"}, withoutYDB...),
 		"publisher":   {"expvar", "net/http/pprof"},
-		"topicclient": append([]string{"github.com/aws", "expvar", "net/http/pprof"}, server...),
+		"topicclient": append([]string{"github.com/aws", "github.com/fullstorydev/grpchan", "github.com/yandex-cloud", "github.com/ydb-platform/ydb-go-yc-metadata", "expvar", "net/http/pprof"}, server...),
 	} {
 		linked := newLoader(t, moduleRoot(t), "./"+library).packages
 		links := func(root string) bool {

@@ -11,6 +11,7 @@ import (
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/ydb"
+	"sqsgate/internal/ydb/inprocess"
 	"sqsgate/topicd"
 )
 
@@ -79,7 +80,7 @@ func (s *Server) open() error {
 		return err
 	}
 	s.Server = server
-	s.Conn = ydb.InProcess(cmp.Or(s.options.Database, "/local"), server.Register)
+	s.Conn = ydb.InProcess(cmp.Or(s.options.Database, "/local"), inprocess.NewChannel(), server.Register)
 	s.Control = s.options.Control
 	s.closed = false
 	return nil

@@ -21,6 +21,7 @@ import (
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/ydb"
+	"sqsgate/internal/ydb/inprocess"
 	"sqsgate/partition"
 	"sqsgate/topicd"
 )
@@ -124,7 +125,7 @@ func (o Options) connect(t testing.TB, server *testserver.Server) *ydb.Conn {
 	if o.beforeCall == nil {
 		o.beforeCall = func() {}
 	}
-	return ydb.InProcess("/local", func(r grpc.ServiceRegistrar) {
+	return ydb.InProcess("/local", inprocess.NewChannel(), func(r grpc.ServiceRegistrar) {
 		if o.Link != nil {
 			r = linkedServices{r, o.Link, o.beforeCall}
 		}
