@@ -129,3 +129,17 @@ func TestTokenWaitEndsBeforeTheDeadline(t *testing.T) {
 		}
 	})
 }
+
+// A token bucket lets a request overdraw it, so an enforced quota can pass more than its burst and its speed.
+func TestWindowDoesNotGrowWhileTheQuotaIsEnforced(t *testing.T) {
+	q := quota{speed: 1000, burst: 1000}
+	for wait, want := range map[time.Duration]int64{0: 1000, 400 * time.Millisecond: q.window()} {
+		d := drainRate{quota: q}
+		now := time.Now()
+		d.observe(now, acknowledgement{bytes: 1500}, true)
+		d.observe(now.Add(400*time.Millisecond), acknowledgement{bytes: 500, quotaWait: wait}, true)
+		if got := d.window(1 << 20); got != want {
+			t.Errorf("after a wait of %v for the quota, the window is %d bytes, want %d", wait, got, want)
+		}
+	}
+}

@@ -165,10 +165,13 @@ func (d *drainRate) estimate(now time.Time, bytes int64) time.Duration {
 
 // window returns how many unacknowledged bytes the producers may hold, up to the given limit. That is normally what
 // the write quota allows in windowSpan. It is more if the partition has just stored more than the quota and its burst
-// would allow.
+// would allow, unless the server has been delaying requests: an enforced quota can be overdrawn by a request too.
 func (d *drainRate) window(limit int64) int64 {
 	if d.quota.speed <= 0 {
 		return limit
+	}
+	if d.paced(d.ackedAt) {
+		return min(limit, d.quota.window())
 	}
 	return min(limit, max(d.quota.window(), max(d.period, d.previous)-d.quota.burst))
 }
