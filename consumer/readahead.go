@@ -31,6 +31,8 @@ type readahead struct {
 	open func(ctx context.Context, offset int64) (*ydb.Reader, error)
 	// admit is called before each response is passed to the event loop. After an error, the messages are read again.
 	admit func(context.Context, []ydb.Message) error
+	// sends is called next, and returns the sends that the response's messages repeat.
+	sends func(context.Context, []ydb.Message) repeatedSends
 	post  func(event)
 	cache *bodies.Share // the partition's share of the body cache; each read response counts against it
 	log   *slog.Logger
@@ -149,6 +151,7 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 		if err := f.admit(ctx, messages); err != nil {
 			return read, err
 		}
+		repeated := f.sends(ctx, messages)
 		read = true
 
 		f.mu.Lock()
@@ -168,7 +171,7 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 		}
 		f.mu.Unlock()
 
-		f.post(&messagesRead{response: f.cache.Arrived(messages), cost: cost, start: start, turn: reader.RetainTurn()})
+		f.post(&messagesRead{response: f.cache.Arrived(messages), cost: cost, start: start, turn: reader.RetainTurn(), repeated: repeated})
 	}
 }
 

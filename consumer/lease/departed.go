@@ -10,11 +10,11 @@ import (
 // releases up to 0.3 used lower numbers.
 const FirstUpgradedMove = 1 << 59
 
-// maxDepartedRuns bounds the remembered offset ranges of moved messages. The lowest ranges are dropped first.
+// maxDepartedRuns bounds the remembered offset ranges of each kind. The lowest ranges are dropped first.
 const maxDepartedRuns = 4096
 
-// departed holds the offset ranges of messages that were moved to another queue, so that a search for deleted messages
-// can leave them out. The ranges are sorted and never adjacent.
+// departed holds the offset ranges of messages that were moved to another queue or dropped as duplicates, so that a search
+// for deleted messages can leave them out. The ranges are sorted and never adjacent.
 type departed []span
 
 // search returns the index of the first range that ends at or above an offset.
@@ -35,10 +35,9 @@ func (d *departed) mayHaveDropped(offset int64) bool {
 	return len(*d) >= nearlyFull && offset < (*d)[0].from
 }
 
-func (d *departed) add(offset int64) {
+func (d *departed) add(run span) {
 	runs := *d
-	run := span{offset, offset + 1}
-	i := d.search(offset)
+	i := d.search(run.from)
 	j := i
 	for ; j < len(runs) && runs[j].from <= run.to; j++ {
 		run = span{min(run.from, runs[j].from), max(run.to, runs[j].to)}

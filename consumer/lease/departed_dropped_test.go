@@ -4,14 +4,14 @@ import "testing"
 
 func TestDroppedRunsAreAdmitted(t *testing.T) {
 	var d departed
-	d.add(10)
+	d.add(span{10, 11})
 	if d.mayHaveDropped(0) {
 		t.Error("a short list has dropped a run")
 	}
 	for i := range int64(maxDepartedRuns) {
-		d.add(12 + 2*i)
+		d.add(span{12 + 2*i, 13 + 2*i})
 	}
-	d.add(13) // It joins two runs.
+	d.add(span{13, 14}) // It joins two runs.
 	if d.has(10) || !d.mayHaveDropped(10) || d.mayHaveDropped(15) {
 		t.Errorf("with %d runs from %d, offset 10 is uncertain: %v, and offset 15: %v", len(d), d[0].from, d.mayHaveDropped(10), d.mayHaveDropped(15))
 	}

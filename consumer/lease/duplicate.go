@@ -11,6 +11,8 @@ import (
 type duplicates struct {
 	runs []duplicateRun // in offset order; those before head have expired
 	head int
+	// expired holds the latest ranges that have left runs, so that a search for deleted messages can still leave them out.
+	expired departed
 	// written is the latest write time seen, in ms. A duplicate can only affect messages that
 	// were written within one deduplication window after it.
 	written int64
@@ -29,6 +31,9 @@ func (d *duplicates) add(from, to, at int64) bool {
 			return true // already recorded
 		}
 	}
+	if d.expired.has(from) {
+		return true
+	}
 	full := len(d.runs)-d.head >= dedupCapacity
 	if full {
 		d.drop(1)
@@ -46,13 +51,15 @@ func (d *duplicates) drop(n int) {
 	}
 }
 
-// expire drops the ranges of duplicates below an offset that are at least one deduplication window older than the latest
-// write time.
-func (d *duplicates) expire(writeTime, window, below int64) {
+// expire ends the effect of the ranges of duplicates below an offset that are at least one deduplication window older than
+// the latest write time. With remember, it moves them to d.expired.
+func (d *duplicates) expire(writeTime, window, below int64, remember bool) {
 	d.written = max(d.written, writeTime)
 	n := d.head
-	for n < len(d.runs) && d.runs[n].at+window <= d.written && d.runs[n].to <= below {
-		n++
+	for ; n < len(d.runs) && d.runs[n].at+window <= d.written && d.runs[n].to <= below; n++ {
+		if remember {
+			d.expired.add(span{d.runs[n].from, d.runs[n].to})
+		}
 	}
 	d.drop(n - d.head)
 }

@@ -277,7 +277,7 @@ func (m *Machine) finishMoves(sequence uint64) {
 	for v, ok := m.moves.first(); ok && v.sequence <= sequence; v, ok = m.moves.first() {
 		m.moves.end(int64(v.sequence))
 		if v.sequence >= FirstUpgradedMove {
-			m.departed.add(v.offset)
+			m.departed.add(span{v.offset, v.offset + 1})
 		}
 		if v.ref != 0 {
 			m.remove(v.ref)

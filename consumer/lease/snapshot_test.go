@@ -257,6 +257,29 @@ func TestApplyAttempts(t *testing.T) {
 	}
 }
 
+func TestExpiredDuplicateIsNotListedAsDeleted(t *testing.T) {
+	m := lease.New(lease.Config{FIFO: true})
+	var log []lease.Message
+	for offset, at := range []int64{0, 1, 2, 400_000, 400_001, 800_000} {
+		log = append(log, lease.Message{Offset: int64(offset), WriteTime: at, Delay: -1, Group: number(1), Deduplication: number(1)})
+		m.Step(at, lease.Input{Kind: lease.Load, Message: log[offset]})
+		m.Step(at, lease.Input{Kind: lease.Receive, Max: 1, Visibility: 1000})
+		m.Step(at, lease.Input{Kind: lease.Delete, Offset: int64(offset), Attempt: 1})
+	}
+
+	for name, m := range map[string]*lease.Machine{"machine": m, "ops": replayed(t, m.TakeOps(nil)), "snapshot": restored(t, m)} {
+		var deleted []int64
+		for _, msg := range log {
+			if _, ok := m.Peek(800_000, msg, lease.Filter{State: lease.StateDeleted}); ok {
+				deleted = append(deleted, msg.Offset)
+			}
+		}
+		if want := []int64{0, 3, 5}; !slices.Equal(deleted, want) {
+			t.Errorf("the %s has the deleted messages %v, want %v", name, deleted, want)
+		}
+	}
+}
+
 // The ID x was accepted at 0, and its copy at 200 s is a duplicate. After a restart at 310 s the
 // consumer can read only the duplicate, but the message at 305 s still starts a new window.
 func TestDuplicateIsNotFirst(t *testing.T) {

@@ -49,7 +49,7 @@ func (r *ReplayRisks) Warnings(plan *ReplayPlan, rate int) []string {
 	warn(r.overtaken(rate), "Retention will overtake the replay unless it sends at least %d messages per second. "+
 		"Raise the rate, or the queue's YdbTopicRetentionSeconds or MessageRetentionPeriod, whichever ends sooner.", r.MinRate)
 	warn(r.MaybeMoved > 0, "For %s, the queue no longer knows whether they were deleted or moved to another queue. "+
-		"They are sent in either case, so dead letters can be among them.", Share(r.MaybeMoved, plan.Count))
+		"They are sent in either case, so dead letters and dropped duplicates can be among them.", Share(r.MaybeMoved, plan.Count))
 	warn(r.Copies > 0, "An earlier replay wrote %s, and these copies are sent again too. "+
 		"To leave them out, end the selection before that replay began.", Share(r.Copies, plan.Count))
 	return warnings

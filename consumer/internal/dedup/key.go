@@ -55,8 +55,9 @@ func OtherKey(partition int64, id, group string) Key {
 	return hash(binary.AppendVarint(prefix, partition), id, group)
 }
 
-// LibraryKey returns the key of a message of package topicclient. It differs from the keys of all sends, but not between
-// partitions, so it holds across a split. generation is the queue's purge generation when the message is loaded: a purge
+// LibraryKey returns the key of a message of package topicclient. It always includes the group, because the writer knows no
+// queue's DeduplicationScope. It differs from the keys of all sends, but not between partitions, so it holds across a split.
+// generation is the queue's purge generation when the message is loaded: a purge
 // that has reached only a parent partition must not leave the IDs of the purged messages in effect in a child.
 func LibraryKey(generation uint64, id, group string) Key {
 	var input [keyInputBytes]byte

@@ -2,9 +2,12 @@ package mixed_test
 
 import (
 	"fmt"
+	"net/http"
+	"net/url"
 	"testing"
 	"time"
 
+	"sqsgate/gateway/admin"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicclient"
@@ -18,21 +21,139 @@ func (l library) writeWithID(group, id, body string) {
 	testcheck.Must(l.T, l.writer.Write(l.T.Context(), topicclient.Message{GroupID: group, DeduplicationID: id, Body: []byte(body)}))
 }
 
-func TestLibraryFollowsTheDeduplicationScope(t *testing.T) {
+func TestLibrarysIDDropsNoEventOfAnotherGroup(t *testing.T) {
 	t.Parallel()
 	for _, profile := range libraryProfiles {
-		for scope, want := range map[string]map[string][]string{
-			"queue":        {"a": {"first"}},
-			"messageGroup": {"a": {"first"}, "b": {"other group"}},
-		} {
+		for _, scope := range []string{"queue", "messageGroup"} {
 			runLibrary(t, teststack.Options{Profile: profile}, topicclient.Zstd, object{"DeduplicationScope": scope}, func(_ *testing.T, l library) {
 				l.writeWithID("a", "1", "first")
 				l.writeWithID("b", "1", "other group")
 				l.writeWithID("a", "1", "repetition")
-				l.wantByGroup(want)
+				l.wantByGroup(map[string][]string{"a": {"first"}, "b": {"other group"}})
 			})
 		}
 	}
+}
+
+func (l library) sendWithID(group, id, body string) {
+	l.T.Helper()
+	l.Call("SendMessage", object{"QueueUrl": l.url, "MessageGroupId": group, "MessageDeduplicationId": id, "MessageBody": body})
+}
+
+func TestWriteThatRepeatsASendOfItsGroupIsADuplicate(t *testing.T) {
+	t.Parallel()
+	sent := map[string][]string{"a": {"sent"}}
+	// Each step says whether it has received the send.
+	for name, between := range map[string]func(*testing.T, *library) bool{
+		"nothing":  func(*testing.T, *library) bool { return false },
+		"receive":  func(_ *testing.T, l *library) bool {
+			l.wantByGroup(sent)
+			return true
+		},
+		"rescoped": func(_ *testing.T, l *library) bool {
+			l.Call("SetQueueAttributes", object{"QueueUrl": l.url, "Attributes": object{"DeduplicationScope": "messageGroup"}})
+			return false
+		},
+		"restart": func(t *testing.T, l *library) bool {
+			t.Helper()
+			l.wantByGroup(sent)
+			l.Stack = l.Restart(t, l.server)
+			return true
+		},
+		"split": func(t *testing.T, l *library) bool {
+			t.Helper()
+			testcheck.Must(t, l.Control.Split(libraryTopic, 0))
+			testcheck.Elapse(time.Minute)
+			return false
+		},
+	} {
+		for _, scope := range []string{"queue", "messageGroup"} {
+			t.Run(name+"/"+scope, func(t *testing.T) {
+				runLibrary(t, teststack.Options{}, topicclient.Zstd, object{"DeduplicationScope": scope}, func(t *testing.T, l library) {
+					l.sendWithID("a", "1", "sent")
+					want := map[string][]string{"a": {"sent", "five minutes later"}, "b": {"other group"}}
+					if between(t, &l) {
+						want["a"] = want["a"][1:]
+					}
+
+					l.writeWithID("b", "1", "other group")
+					l.writeWithID("a", "1", "repetition")
+					testcheck.Elapse(5 * time.Minute)
+					l.writeWithID("a", "1", "five minutes later")
+					l.wantByGroup(want)
+				})
+			})
+		}
+	}
+}
+
+func TestWriteAfterAPurgeRepeatsNoSend(t *testing.T) {
+	t.Parallel()
+	runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(_ *testing.T, l library) {
+		l.sendWithID("a", "1", "purged")
+		testcheck.Elapse(time.Second)
+		l.Call("PurgeQueue", object{"QueueUrl": l.url})
+		testcheck.Elapse(time.Second)
+		l.writeWithID("a", "1", "written")
+		l.wantByGroup(map[string][]string{"a": {"written"}})
+	})
+}
+
+func TestEveryReaderOfATopicJudgesTheLibrarysIDsByGroup(t *testing.T) {
+	t.Parallel()
+	for _, receivedFirst := range []bool{false, true} {
+		runLibrary(t, teststack.Options{}, topicclient.Uncompressed, object{"DeduplicationScope": "messageGroup"}, func(_ *testing.T, l library) {
+			second, subscriber := l, l
+			second.url = l.CreateQueue(libraryQueue+"@billing.fifo", object{"FifoQueue": "true"})
+			subscriber.url = l.CreateQueue("audit.fifo", object{"FifoQueue": "true"})
+			l.SubscribeRaw(l.CreateSNSTopic("feed.fifo", teststack.Attributes{"YdbTopic": libraryQueue}), "audit.fifo")
+			wantEverywhere := func(want map[string][]string) {
+				for _, reader := range []library{l, second, subscriber} {
+					reader.wantByGroup(want)
+				}
+			}
+
+			l.sendWithID("a", "1", "sent")
+			want := map[string][]string{"a": {"sent"}}
+			if receivedFirst {
+				wantEverywhere(want)
+				clear(want)
+			}
+			for _, group := range []string{"a", "b", "c", "b"} {
+				l.writeWithID(group, "1", "written")
+			}
+			want["b"] = []string{"written"}
+			want["c"] = []string{"written"}
+			wantEverywhere(want)
+		})
+	}
+}
+
+func TestReplaySendsNoRepetitionThatTheQueueHasDropped(t *testing.T) {
+	t.Parallel()
+	runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+		l.RunTasks()
+		l.writeWithID("a", "1", "first")
+		testcheck.Elapse(4 * time.Minute)
+		l.writeWithID("a", "1", "repetition")
+		l.writeWithID("a", "2", "second")
+		testcheck.Elapse(4 * time.Minute)
+		l.writeWithID("a", "1", "reused")
+		testcheck.Elapse(6 * time.Minute)
+		l.writeWithID("a", "3", "last")
+		want := map[string][]string{"a": {"first", "second", "reused", "last"}}
+		l.wantByGroup(want)
+		until := time.Now().Format(time.RFC3339Nano)
+		testcheck.Elapse(time.Second)
+
+		for range 2 {
+			l.AdminCall(http.MethodPost, libraryQueue+"/replays?until="+url.QueryEscape(until), new(admin.Replay))
+			l.AwaitReplay(libraryQueue)
+			l.wantByGroup(want)
+			l.Stack = l.Restart(t, l.server)
+			l.RunTasks()
+		}
+	})
 }
 
 func TestLibraryDeduplicationHoldsAcrossSplitsForFiveMinutes(t *testing.T) {
