@@ -1,6 +1,8 @@
 package codec
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -11,6 +13,47 @@ const MaxSentAttributes = 10
 // Headers are the metadata items that a Topic API writer has set for its own use, in their stored order. A key can
 // repeat.
 type Headers []Item
+
+var errTooManyRegular = errors.New("at most ten attributes may have a data type of their own, or a name that is reserved for metadata")
+
+// EncodeWithHeaders is [Encode] for any number of attributes. Beyond [MaxSentAttributes], it stores attributes as headers,
+// because raw SNS deliveries and some readers accept no more regular ones. A header has no data type, so it fails if too
+// many attributes need theirs.
+func EncodeWithHeaders(m *Message) (Record, error) {
+	if len(m.Attributes) <= MaxSentAttributes {
+		return Encode(m)
+	}
+
+	var regular, plain []Attribute
+	for _, a := range m.Attributes {
+		if isReserved(a.Name) || (Item{Key: a.Name, Value: a.Value}).attribute().DataType != a.DataType {
+			regular = append(regular, a)
+		} else {
+			plain = append(plain, a)
+		}
+	}
+	room := MaxSentAttributes - len(regular)
+	if room < 0 {
+		return Record{}, errTooManyRegular
+	}
+	regular = append(regular, plain[:room]...)
+	headers := make(Headers, 0, len(plain)-room)
+	for _, a := range plain[room:] {
+		headers = append(headers, Item{Key: a.Name, Value: a.Value})
+	}
+
+	bare := *m
+	bare.Attributes = nil
+	r, err := Encode(&bare)
+	if err != nil {
+		return Record{}, err
+	}
+	r = WithAttributes(r, regular, headers)
+	if !r.Fits() {
+		return Record{}, fmt.Errorf("encoding a message with %d attributes: %w", len(m.Attributes), ErrMetadataTooLarge)
+	}
+	return r, nil
+}
 
 func headersOf(items []Item) Headers {
 	var headers Headers

@@ -9,7 +9,8 @@ import (
 
 // WriteAsync adds a message to the Writer's buffer, and returns without waiting for the server. If the buffer is full,
 // it waits for room until ctx ends. Once it has returned, ctx no longer matters, and the caller may reuse the message's
-// memory. The message is stored after those of its group whose calls have already returned.
+// memory. The message is stored after those of its group whose calls have already returned. The groups of a busy partition
+// take turns. While messages are being stored, a group that has many in the buffer leaves its last eighth to the others.
 //
 // If WriteAsync returns an error, that matches [ErrNotWritten], and done is not called. Otherwise done is called once,
 // with nil when the message is durable. It may be nil. The Writer retries through throttling, splits and outages until it
@@ -49,7 +50,7 @@ func (w *Writer) Flush(ctx context.Context) error {
 	if err := w.buffer.awaitAll(ctx); err != nil {
 		return err
 	}
-	return w.errorOf(w.buffer.firstFailure())
+	return w.errorOf(w.buffer.summary())
 }
 
 // Resume accepts messages for the stopped groups again, and clears the error of [Writer.Flush]. Call Flush first, and
@@ -57,17 +58,17 @@ func (w *Writer) Flush(ctx context.Context) error {
 func (w *Writer) Resume() { w.buffer.resume() }
 
 // reportAsync gives asynchronous messages their results.
-func (w *Writer) reportAsync(entries []entry, outcomes []failure) {
+func (w *Writer) reportAsync(entries []*entry, outcomes []outcome) {
 	w.counters.add(outcomes)
 	logged := false
-	for i, f := range outcomes {
-		err := w.errorOf(f)
+	for i, o := range outcomes {
+		err := w.errorOf(o)
 		if err != nil && !logged && !entries[i].doomed {
 			logged = true
 			w.log.LogAttrs(context.Background(), slog.LevelWarn, "asynchronous messages have failed", slog.Any("error", err))
 		}
 		if done := entries[i].done; done != nil {
-			done(err)
+			w.results.run(done, err)
 		}
 	}
 }
@@ -75,7 +76,7 @@ func (w *Writer) reportAsync(entries []entry, outcomes []failure) {
 // backlogOf returns the ID of the backlog for a message whose group has none.
 func backlogOf(layout *partition.Map, group string) int64 {
 	if group == "" {
-		return -1
+		return ungrouped
 	}
 	id, _ := layout.ForGroup(group) // Any backlog is correct.
 	return id

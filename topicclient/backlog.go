@@ -1,31 +1,68 @@
 package topicclient
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	"sqsgate/partition"
 )
 
-// maxPortion bounds the messages that a backlog examines for one write.
-const maxPortion = partition.ApplicationRequestMessages
+// A backlog examines between minPortion and maxPortion messages for one write.
+const minPortion, maxPortion = 256, partition.ApplicationRequestMessages
+
+// ungrouped is the ID of the backlog for the messages without a group.
+const ungrouped = -1
 
 // backlog is a queue of asynchronous messages. It writes one portion at a time, because YDB can reject a request and store
-// the next one. The messages that arrive meanwhile form the next portion. A backlog exists only while it has messages.
+// the next one. A backlog exists only while it has messages.
 //
-// The slices are guarded by buffer.mu. Other goroutines only append to them, so the backlog's goroutine may use their
+// Its groups share the partition by fair queuing. A message's turn is that of its group's previous message, or else of the
+// backlog's first message, plus its own size. So a group that has just begun passes another group's long line.
+//
+// The fields are guarded by buffer.mu. Other goroutines only append to entries, so the backlog's goroutine may use the
 // earlier elements without the lock.
 type backlog struct {
-	id      int64
-	records []partition.Message
-	entries []entry // one for each record
+	id int64
+	// entries is in the order of turns up to sorted, and then in the order of arrival. The first entry has the lowest turn.
+	entries  []*entry
+	sorted   int
+	lastTurn int64     // the highest turn
+	storedAt time.Time // when its last portion ended
 }
 
-// entry is the state of an asynchronous message.
+// entry is an asynchronous message.
 type entry struct {
-	number int64
+	record partition.Message
+	turn   int64
 	done   func(error)
 	// doomed means that an earlier message of the group has failed. A later call of Resume does not undo that.
 	doomed bool
+}
+
+// push appends a message, and gives it a turn after the given one.
+func (l *backlog) push(e *entry, after int64) {
+	if len(l.entries) > 0 {
+		after = max(after, l.entries[0].turn)
+	}
+	e.turn = after + e.record.Size()
+	l.lastTurn = max(l.lastTurn, e.turn)
+	l.entries = append(l.entries, e)
+}
+
+// sort merges the new entries into the sorted ones. Only the backlog's goroutine calls it, between two portions.
+func (l *backlog) sort() {
+	arrived := slices.Clone(l.entries[l.sorted:])
+	slices.SortStableFunc(arrived, func(a, b *entry) int { return cmp.Compare(a.turn, b.turn) })
+
+	unmoved := l.sorted
+	for i, e := range slices.Backward(arrived) {
+		at, _ := slices.BinarySearchFunc(l.entries[:unmoved], e.turn+1, func(e *entry, turn int64) int { return cmp.Compare(e.turn, turn) })
+		copy(l.entries[at+i+1:], l.entries[at:unmoved])
+		l.entries[at+i] = e
+		unmoved = at
+	}
+	l.sorted = len(l.entries)
 }
 
 // backlog returns the backlog with an ID, and starts it if necessary. The caller holds mu, and adds a message.
@@ -39,53 +76,69 @@ func (b *buffer) backlog(id int64) *backlog {
 }
 
 func (b *buffer) run(l *backlog) {
+	limit := maxPortion
 	for more := true; more; {
-		records, entries := b.next(l)
-		var outcomes []failure
-		if entries[0].doomed {
-			outcomes = slices.Repeat([]failure{{cause: ErrGroupStopped}}, len(records))
-		} else {
-			outcomes = b.store(b.aborted, records)
-			b.noteFailures(l, outcomes)
-		}
+		entries := b.next(l, limit)
+		outcomes := b.write(l, entries)
 
 		b.reporting <- struct{}{}
 		b.report(entries, outcomes)
 		<-b.reporting
 		more = b.remove(l, len(outcomes))
+
+		limit = maxPortion
+		if len(outcomes) < len(entries) { // The partition takes fewer messages at once.
+			limit = min(max(2*len(outcomes), minPortion), maxPortion)
+		}
 	}
 }
 
-// next returns the first messages of a backlog. Either all of them are doomed, or none is.
-func (b *buffer) next(l *backlog) ([]partition.Message, []entry) {
+// next returns up to limit of a backlog's first messages. Either all of them are doomed, or none is.
+func (b *buffer) next(l *backlog, limit int) []*entry {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	l.sort()
 	n := 1
-	for n < min(len(l.entries), maxPortion) && l.entries[n].doomed == l.entries[0].doomed {
+	for n < min(len(l.entries), limit) && l.entries[n].doomed == l.entries[0].doomed {
 		n++
 	}
-	return l.records[:n:n], l.entries[:n:n]
+	return l.entries[:n:n]
+}
+
+// write returns the outcomes of the first entries, at least one.
+func (b *buffer) write(l *backlog, entries []*entry) []outcome {
+	if entries[0].doomed {
+		return slices.Repeat([]outcome{{notWritten, ErrGroupStopped}}, len(entries))
+	}
+
+	records := make([]partition.Message, len(entries))
+	for i, e := range entries {
+		records[i] = e.record
+	}
+	outcomes := b.store(b.aborted, records)
+	b.noteFailures(l, outcomes)
+	return outcomes
 }
 
 // noteFailures stops the groups of the backlog's first messages that have failed, and dooms their later messages.
-func (b *buffer) noteFailures(l *backlog, outcomes []failure) {
-	if !slices.ContainsFunc(outcomes, func(f failure) bool { return f.cause != nil }) {
+func (b *buffer) noteFailures(l *backlog, outcomes []outcome) {
+	if !slices.ContainsFunc(outcomes, func(o outcome) bool { return o.fate != written }) {
 		return
 	}
 
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	failed := map[string]bool{}
-	for i, f := range outcomes {
-		if f.cause != nil {
-			group := l.records[i].Group
-			b.stopped.add(group, f.cause)
+	for i, o := range outcomes {
+		if o.fate != written {
+			group := l.entries[i].record.Group
+			b.stopped.add(group, o.cause)
 			failed[group] = group != ""
 		}
 	}
-	for i := len(outcomes); i < len(l.entries); i++ {
-		if failed[l.records[i].Group] {
-			l.entries[i].doomed = true
+	for _, e := range l.entries[len(outcomes):] {
+		if failed[e.record.Group] {
+			e.doomed = true
 		}
 	}
 }
@@ -95,17 +148,17 @@ func (b *buffer) remove(l *backlog, count int) (more bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	weight := int64(0)
-	for i := range count {
-		record := &l.records[i]
-		weight += b.weight(record)
-		if b.groups[record.Group].number == l.entries[i].number {
-			delete(b.groups, record.Group)
+	for _, e := range l.entries[:count] {
+		weight += b.weight(&e.record)
+		if b.groups[e.record.Group].turn == e.turn {
+			delete(b.groups, e.record.Group)
 		}
 	}
-	clear(l.records[:count])
 	clear(l.entries[:count])
-	l.records = l.records[count:]
 	l.entries = l.entries[count:]
+	l.sorted -= count
+	l.sort()
+	l.storedAt = time.Now()
 
 	b.free(weight)
 	if b.shrunk != nil {

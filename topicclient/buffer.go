@@ -2,10 +2,9 @@ package topicclient
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -20,11 +19,11 @@ type buffer struct {
 	room  *semaphore.Weighted
 	bytes atomic.Int64 // the part of room that is taken
 
-	store     func(context.Context, []partition.Message) []failure // Writer.storeNext
-	report    func([]entry, []failure)
+	store     func(context.Context, []partition.Message) []outcome // Writer.storeNext
+	report    func([]*entry, []outcome)
 	reporting chan struct{} // a lock, held while report runs
 
-	aborted context.Context // ends the calls of store
+	aborted context.Context // ends the calls of store, which fails the remaining messages
 	abort   context.CancelFunc
 	running sync.WaitGroup // a goroutine for each backlog
 
@@ -32,7 +31,6 @@ type buffer struct {
 	closed   atomic.Bool // set while mu is held
 	backlogs map[int64]*backlog
 	groups   map[string]place // the last message of each group in the buffer
-	last     int64            // number of the last message
 	stopped  stoppedGroups
 	// shrunk is closed when messages have left the buffer. It is nil if nobody waits for that.
 	shrunk chan struct{}
@@ -41,10 +39,10 @@ type buffer struct {
 // place identifies a message in the buffer.
 type place struct {
 	backlog *backlog
-	number  int64
+	turn    int64
 }
 
-func newBuffer(limit int64, store func(context.Context, []partition.Message) []failure, report func([]entry, []failure)) *buffer {
+func newBuffer(limit int64, store func(context.Context, []partition.Message) []outcome, report func([]*entry, []outcome)) *buffer {
 	b := &buffer{
 		limit:     limit,
 		room:      semaphore.NewWeighted(limit),
@@ -58,27 +56,6 @@ func newBuffer(limit int64, store func(context.Context, []partition.Message) []f
 	return b
 }
 
-func (b *buffer) weight(record *partition.Message) int64 { return min(record.Size(), b.limit) }
-
-// reserve takes the room for a record. Call add afterwards.
-func (b *buffer) reserve(ctx context.Context, record *partition.Message, wait bool) error {
-	weight := b.weight(record)
-	switch {
-	case b.room.TryAcquire(weight):
-	case !wait:
-		return ErrBufferFull
-	case b.room.Acquire(ctx, weight) != nil:
-		return withContextError(ctx, ErrBufferFull)
-	}
-	b.bytes.Add(weight)
-	return nil
-}
-
-func (b *buffer) free(weight int64) {
-	b.bytes.Add(-weight)
-	b.room.Release(weight)
-}
-
 // add appends a record to the backlog of its group. After an error, it frees the record's room.
 func (b *buffer) add(record *partition.Message, done func(error), layout *partition.Map) error {
 	b.mu.Lock()
@@ -88,17 +65,26 @@ func (b *buffer) add(record *partition.Message, done func(error), layout *partit
 		return err
 	}
 
-	l := b.groups[record.Group].backlog
+	previous := b.lastOf(record.Group)
+	l := previous.backlog
 	if l == nil {
 		l = b.backlog(backlogOf(layout, record.Group))
 	}
-	b.last++
-	l.records = append(l.records, *record)
-	l.entries = append(l.entries, entry{number: b.last, done: done})
+	e := &entry{record: *record, done: done}
+	l.push(e, previous.turn)
 	if record.Group != "" {
-		b.groups[record.Group] = place{l, b.last}
+		b.groups[record.Group] = place{l, e.turn}
 	}
 	return nil
+}
+
+// lastOf returns the place of a group's last message, or the zero place. The messages without a group count as one group.
+// mu is held.
+func (b *buffer) lastOf(group string) place {
+	if l := b.backlogs[ungrouped]; group == "" && l != nil {
+		return place{l, l.lastTurn}
+	}
+	return b.groups[group]
 }
 
 // rejection returns why no message of a group is accepted, or nil. mu is held.
@@ -132,9 +118,12 @@ func (b *buffer) awaitGroups(ctx context.Context, records []partition.Message) e
 func (b *buffer) awaitAll(ctx context.Context) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	last := b.last
-	for _, l := range slices.Collect(maps.Values(b.backlogs)) {
-		if err := b.await(ctx, place{l, last}); err != nil {
+	var ends []place
+	for _, l := range b.backlogs {
+		ends = append(ends, place{l, l.lastTurn})
+	}
+	for _, end := range ends {
+		if err := b.await(ctx, end); err != nil {
 			return err
 		}
 	}
@@ -143,30 +132,39 @@ func (b *buffer) awaitAll(ctx context.Context) error {
 
 // await waits until a backlog has no message up to the given one. It unlocks mu meanwhile.
 func (b *buffer) await(ctx context.Context, p place) error {
-	for p.backlog != nil && len(p.backlog.entries) > 0 && p.backlog.entries[0].number <= p.number {
+	for p.backlog != nil && len(p.backlog.entries) > 0 && p.backlog.entries[0].turn <= p.turn {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if b.shrunk == nil {
-			b.shrunk = make(chan struct{})
-		}
-		shrunk := b.shrunk
-
-		b.mu.Unlock()
-		select {
-		case <-shrunk:
-		case <-ctx.Done():
-		}
-		b.mu.Lock()
+		b.awaitShrinking(ctx, nil)
 	}
 	return nil
 }
 
-// firstFailure returns the first failure since the last call of resume. Other messages may be stored.
-func (b *buffer) firstFailure() failure {
+// awaitShrinking waits until messages leave the buffer, ctx ends, or timeout fires. It unlocks mu meanwhile.
+func (b *buffer) awaitShrinking(ctx context.Context, timeout <-chan time.Time) {
+	if b.shrunk == nil {
+		b.shrunk = make(chan struct{})
+	}
+	shrunk := b.shrunk
+
+	b.mu.Unlock()
+	defer b.mu.Lock()
+	select {
+	case <-shrunk:
+	case <-timeout:
+	case <-ctx.Done():
+	}
+}
+
+// summary returns the outcome of all messages that have had their result since the last call of resume.
+func (b *buffer) summary() outcome {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return failure{cause: b.stopped.first, maybeStored: true}
+	if b.stopped.first == nil {
+		return outcome{fate: written}
+	}
+	return outcome{maybeWritten, b.stopped.first}
 }
 
 func (b *buffer) resume() {
@@ -180,10 +178,4 @@ func (b *buffer) close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.closed.Store(true)
-}
-
-// stop fails the remaining messages, and waits until they have had their results. Call close first.
-func (b *buffer) stop() {
-	b.abort()
-	b.running.Wait()
 }

@@ -16,7 +16,8 @@ var (
 	// ErrThrottled means that a partition was too busy to store a message before the deadline of its call.
 	ErrThrottled = errors.New("the partition is overloaded")
 
-	// ErrBufferFull is the error of [Writer.TryWriteAsync] if WriterOptions.BufferBytes has no room for the message.
+	// ErrBufferFull is the error of [Writer.TryWriteAsync] if WriterOptions.BufferBytes has no room for the message or its
+	// group.
 	ErrBufferFull = errors.New("the buffer is full")
 
 	// ErrGroupStopped means that an earlier asynchronous message of the group has failed. See [Writer.Resume].
@@ -28,23 +29,6 @@ var (
 	// ErrDriverClosed means that WriterOptions.Driver was closed.
 	ErrDriverClosed = topicapi.ErrDriverClosed
 )
-
-// failure is why a message has failed. The zero value is a success.
-type failure struct {
-	cause       error
-	maybeStored bool
-}
-
-// errorOf returns a failure as the application gets it.
-func (w *Writer) errorOf(f failure) error {
-	switch {
-	case f.cause == nil:
-		return nil
-	case f.maybeStored:
-		return fmt.Errorf("topicclient: writing to %s: %w", w.topic, f.cause)
-	}
-	return fmt.Errorf("topicclient: writing to %s: %w: %w", w.topic, ErrNotWritten, f.cause)
-}
 
 // withContextError makes err match the error of a context that has ended.
 func withContextError(ctx context.Context, err error) error {

@@ -60,14 +60,14 @@ func (c *counters) meters() *meter.Set {
 	return set
 }
 
-func (c *counters) add(outcomes []failure) {
-	for _, f := range outcomes {
-		switch {
-		case f.cause == nil:
+func (c *counters) add(outcomes []outcome) {
+	for _, o := range outcomes {
+		switch o.fate {
+		case written:
 			c.written.Add(1)
-		case f.maybeStored:
+		case maybeWritten:
 			c.unknown.Add(1)
-		default:
+		case notWritten:
 			c.notWritten.Add(1)
 		}
 	}

@@ -21,7 +21,7 @@ const takingTurns = "partitions take turns, because MaxSessions or the connectio
 
 // storeNext is the path of all writes. It stores as many of the first records as do not hold up the topic's other
 // writers, and returns their outcomes, at least one. No record is stored without the earlier ones of its group.
-func (w *Writer) storeNext(ctx context.Context, records []partition.Message) []failure {
+func (w *Writer) storeNext(ctx context.Context, records []partition.Message) []outcome {
 	defer w.logThrottling(ctx)
 	var n int
 	err := w.updateLayout(ctx)
@@ -29,69 +29,72 @@ func (w *Writer) storeNext(ctx context.Context, records []partition.Message) []f
 		n, err = w.pool.Fitting(ctx, w.topic, records)
 	}
 	if err != nil {
-		return slices.Repeat([]failure{{cause: w.explain(ctx, err)}}, len(records))
+		return slices.Repeat([]outcome{{notWritten, w.explain(ctx, err)}}, len(records))
 	}
 
-	p := portion{records: records[:n], outcomes: make([]failure, n)}
+	outcomes := make([]outcome, n)
 	backoff := retry.Backoff{First: 10 * time.Millisecond, Last: time.Second}
-	for attempt := 0; w.attempt(ctx, &p); attempt++ {
+	for attempt := 0; w.attempt(ctx, records[:n], outcomes); attempt++ {
 		if !backoff.Wait(ctx, attempt) {
 			break
 		}
 	}
-	for i := range p.outcomes {
-		p.outcomes[i].cause = w.explain(ctx, p.outcomes[i].cause)
+	for i := range outcomes {
+		outcomes[i].cause = w.explain(ctx, outcomes[i].cause)
 	}
-	return p.outcomes
+	return outcomes
 }
 
-// portion is the state of one call of storeNext.
-type portion struct {
-	outcomes []failure
-	records  []partition.Message // those of the next attempt
-	indexes  []int               // of records in outcomes; nil in the first attempt
-}
+// attempt writes the records that are not written yet, and updates their outcomes. It reports whether another attempt is
+// needed, which is so if records were turned away and none has failed for good.
+func (w *Writer) attempt(ctx context.Context, records []partition.Message, outcomes []outcome) (again bool) {
+	remaining := make([]partition.Message, 0, len(records))
+	open := make([]*outcome, 0, len(records))
+	for i := range records {
+		if outcomes[i].fate == notWritten {
+			remaining = append(remaining, records[i])
+			open = append(open, &outcomes[i])
+		}
+	}
 
-// attempt writes the portion's remaining records, and reports whether another attempt is needed. That repeats the records
-// for which their partition had no room or no time, or whose topic was recreated. They are certainly not stored, and
-// neither are the later records of their groups.
-func (w *Writer) attempt(ctx context.Context, p *portion) (again bool) {
-	next := portion{outcomes: p.outcomes}
 	failed := false
 	// Any topic can back a FIFO queue, whatever its name.
-	for i, result := range w.pool.Write(ctx, partition.Topic{Path: w.topic, FIFO: true}, p.records) {
-		index := i
-		if p.indexes != nil {
-			index = p.indexes[i]
-		}
-		outcome := &p.outcomes[index]
-
-		throttled := errors.Is(result.Err, partition.ErrThrottled)
+	for i, result := range w.pool.Write(ctx, partition.Topic{Path: w.topic, FIFO: true}, remaining) {
+		o := open[i]
 		switch {
-		case throttled, errors.Is(result.Err, partition.ErrOverloaded), errors.Is(result.Err, partition.ErrReplaced):
-			w.noteRejection(outcome, result.Err, throttled)
-			next.records = append(next.records, p.records[i])
-			next.indexes = append(next.indexes, index)
-		case result.Unsent && ctx.Err() != nil && outcome.cause != nil:
+		case result.Err == nil:
+			*o = outcome{fate: written}
+		case isTurnedAway(result.Err):
+			w.noteRejection(o, result.Err)
+			again = true
+		case !result.Unsent:
+			*o = outcome{maybeWritten, result.Err}
+			failed = true
+		case ctx.Err() != nil && o.cause != nil:
 			failed = true // The earlier rejection is why the time has run out.
 		default:
-			*outcome = failure{cause: result.Err, maybeStored: result.Err != nil && !result.Unsent}
-			failed = failed || result.Err != nil
+			o.cause = result.Err
+			failed = true
 		}
 	}
-	*p = next
-	return len(next.records) > 0 && !failed
+	return again && !failed
 }
 
-func (w *Writer) noteRejection(outcome *failure, err error, throttled bool) {
-	if !throttled {
-		*outcome = failure{cause: err}
+// isTurnedAway reports whether a record's partition had no room or no time for it, or its topic was recreated. The record
+// is then certainly not stored, and neither are the later records of its group.
+func isTurnedAway(err error) bool {
+	return errors.Is(err, partition.ErrThrottled) || errors.Is(err, partition.ErrOverloaded) || errors.Is(err, partition.ErrReplaced)
+}
+
+func (w *Writer) noteRejection(o *outcome, err error) {
+	if !errors.Is(err, partition.ErrThrottled) {
+		o.cause = err
 		return
 	}
-	if !errors.Is(outcome.cause, ErrThrottled) {
+	if !errors.Is(o.cause, ErrThrottled) {
 		w.counters.throttled.Add(1)
 	}
-	*outcome = failure{cause: fmt.Errorf("%w: %w", ErrThrottled, err)}
+	o.cause = fmt.Errorf("%w: %w", ErrThrottled, err)
 }
 
 // explain adds to an error of the pool that ctx has ended, or replaces it if Close is the cause. It returns nil for nil.

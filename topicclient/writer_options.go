@@ -22,7 +22,7 @@ type WriterOptions struct {
 	Compression Compression
 
 	// BufferBytes limits the asynchronous messages that have no result yet. A message counts with its compressed size,
-	// its metadata and 256 more bytes. An empty buffer accepts any message. The default is 32 MiB.
+	// its metadata and about 400 more bytes. An empty buffer accepts any message. The default is 32 MiB.
 	BufferBytes int64
 
 	// MaxSessions limits the write sessions of all Writers on the Driver together. Beyond it, partitions take turns,

@@ -378,9 +378,10 @@ func TestLibraryWriteWaitsWhileItsQueueIsFull(t *testing.T) {
 func TestLibraryRejectsABadCallAsAWhole(t *testing.T) {
 	t.Parallel()
 	runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
-		eleven := map[string]string{}
+		eleven, numbers := map[string]string{}, map[string]string{}
 		for i := range 11 {
-			eleven[fmt.Sprint("a", i)] = "v"
+			eleven[fmt.Sprint("a", i)] = "1"
+			numbers[fmt.Sprint("a", i)] = "Number"
 		}
 		one := map[string]string{"total": "much"}
 		for cause, bad := range map[string]topicclient.Message{
@@ -388,7 +389,7 @@ func TestLibraryRejectsABadCallAsAWhole(t *testing.T) {
 			"MessageGroupId can only": {GroupID: "a b"},
 			"MessageDeduplicationId":  {GroupID: "a", DeduplicationID: strings.Repeat("x", 129)},
 			"has 1048577 bytes":       {GroupID: "a", Body: make([]byte, 1<<20+1)},
-			"allowed maximum [10]":    {GroupID: "a", Attributes: eleven},
+			"at most ten attributes":  {GroupID: "a", Attributes: eleven, AttributeTypes: numbers},
 			"name 'a b' is invalid":   {GroupID: "a", Attributes: map[string]string{"a b": "v"}},
 			"non-empty value":         {GroupID: "a", Attributes: map[string]string{"a": ""}},
 			"'total' to a number":     {GroupID: "a", Attributes: one, AttributeTypes: map[string]string{"total": "Number"}},
