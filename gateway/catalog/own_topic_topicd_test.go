@@ -3,6 +3,7 @@ package catalog_test
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -307,19 +308,21 @@ func TestOnlyConsumersThatAGatewayAddsAreMarked(t *testing.T) {
 
 func TestUnconfirmedClaimCountsOnlyForATopicThatLooksOurs(t *testing.T) {
 	for name, test := range map[string]struct {
-		topic  *Ydb_Topic.CreateTopicRequest
-		change func(*catalog.Options)
-		spare  bool
-		stays  bool
+		topic                       *Ydb_Topic.CreateTopicRequest
+		dropsExisting, spare, stays bool
 	}{
 		"another application's":               {topic: plainTopic("/local/q", consumer), stays: true},
 		"ours":                                {topic: lookalikeTopic("/local/q", consumer)},
-		"existing topics are dropped":         {topic: plainTopic("/local/q", consumer), change: dropExistingTopics},
-		"existing topics are dropped, spared": {topic: plainTopic("/local/q", consumer), change: dropExistingTopics, spare: true, stays: true},
+		"existing topics are dropped":         {topic: plainTopic("/local/q", consumer), dropsExisting: true},
+		"existing topics are dropped, spared": {topic: plainTopic("/local/q", consumer), dropsExisting: true, spare: true, stays: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, s *server) {
-				c, _ := s.gateway(test.change)
+				log := new(testcheck.Log)
+				c, _ := s.gateway(func(o *catalog.Options) {
+					o.Logger = slog.New(slog.NewTextHandler(log, nil))
+					o.DropExistingTopics = test.dropsExisting
+				})
 				testcheck.Sleep(time.Second) // The first scan does not discover the topic.
 				s.createAs(test.topic)
 				testcheck.Must(t, c.ClaimAsEarlierRelease(s.ctx(), "q", ydb.TopicID(s.describe("/local/q").GetSelf())))
@@ -332,7 +335,10 @@ func TestUnconfirmedClaimCountsOnlyForATopicThatLooksOurs(t *testing.T) {
 				if left := s.describe("/local/q"); err != nil || (left != nil) != test.stays || len(left.GetConsumers()) > 0 {
 					t.Fatalf("the deletion returned %v, and left the topic %v", err, left)
 				}
-				if test.stays && test.change == nil {
+				if warnings := log.Lines("stays without a queue", "'ydb topic drop /local/q'"); (len(warnings) == 1) != test.stays {
+					t.Errorf("the log has the warnings %q", warnings)
+				}
+				if test.stays && !test.dropsExisting {
 					s.wantForeign(c, "q")
 				}
 			})

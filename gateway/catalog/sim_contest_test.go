@@ -20,7 +20,7 @@ import (
 )
 
 // simContest uses a path at which another application sometimes creates a topic: before the gateways do, hidden from
-// them, or while they are creating it. Each round creates queues and an SNS topic there, and deletes them in any order.
+// them, or while they are creating it. Each round creates queues and an SNS topic there, and deletes them in any order or at once.
 // No gateway may drop the application's topic or take it for its own, and a gateway's topic goes with its last user.
 type simContest struct {
 	w     *simulation
@@ -152,9 +152,15 @@ func (c *simContest) deleteUsers(users []string) {
 		users = append(users, c.name)
 	}
 	c.shuffle(users)
+	atOnce := c.w.roll(2) == 0
+	var deleting sync.WaitGroup
 	for _, name := range users {
-		c.deleteAndAwait(name)
+		deleting.Go(func() { c.deleteAndAwait(name) })
+		if !atOnce {
+			deleting.Wait()
+		}
 	}
+	deleting.Wait()
 
 	switch now := c.w.entry(c.topic); {
 	case foreign && ydb.TopicID(now) != id:
