@@ -7,119 +7,18 @@ import (
 	"time"
 )
 
-// One receiver fetches at most one batch per round trip. So while the queue has a backlog, the Worker makes extra
-// receives. Each response that shows a backlog allows one more at a time, which doubles their number per round trip.
-// Any other response allows none, so an idle Worker is left with the long polls of its permanent receivers.
-//
-// Extra receives are short polls, because a waiting one would hold a connection that a delete may need. An empty one
-// shows that the queue has too few messages or FIFO groups for so many, and a failed one that the server may have too
-// few connections. Both set a ceiling for a while.
+// One receiver fetches at most ten messages per round trip. So while the queue has a backlog, the Worker makes extra
+// receives, as many at once as its throttle allows. They are short polls, because a waiting one would hold a
+// connection that a delete may need.
 
 const (
-	maxExtraReceives = 100
 	// extraWait is the polling time in the input of an extra receive, which shortPoll replaces.
 	extraWait = time.Second
 	// extraGrace is the age up to which an extra receive is not cancelled at shutdown.
 	extraGrace = 5 * time.Second
-	// backlogPatience is the least time that shutdown gives to the receives of a backlog, whose messages are on their
-	// way. The rest of settleTimeout is left for returning those.
-	backlogPatience = 2 * time.Second
-	// emptyCeilingTime and failedCeilingTime are how long the ceilings last. It costs little to hit the first again.
-	emptyCeilingTime  = time.Second
-	failedCeilingTime = 30 * time.Second
-	// promptResponse is the longest time in which a full response shows a backlog. A slower receive has waited for
-	// its messages, or the server is overloaded. Under steady traffic, receives then wait for up to twice as
-	// long, which must stay below receiveGrace.
-	promptResponse = 400 * time.Millisecond
 	// attemptLifetime is how long SQS remembers a ReceiveRequestAttemptId.
 	attemptLifetime = 5 * time.Minute
 )
-
-// extras counts the extra receives. Worker.mu guards it.
-type extras struct {
-	running, allowed int
-	empty, failed    ceiling
-	groups           map[string]struct{} // of a FIFO queue, in the responses that have raised allowed
-}
-
-// grow allows one more receive for a full response. In a FIFO queue, that takes a new group, because only one receive
-// at a time can get the messages of a group.
-func (e *extras) grow(list []*delivery) {
-	if e.allowed == maxExtraReceives {
-		return
-	}
-	if !list[0].queue.fifo {
-		e.allowed++
-		return
-	}
-
-	known := len(e.groups)
-	for _, d := range list {
-		e.groups[d.message.GroupID] = struct{}{}
-	}
-	if len(e.groups) > known {
-		e.allowed++
-	}
-}
-
-func (e *extras) limit() int { return min(e.allowed, e.empty.value(), e.failed.value()) }
-
-// ceiling is a temporary limit of the extra receives.
-type ceiling struct {
-	receives int
-	until    time.Time
-}
-
-func (c *ceiling) value() int {
-	if time.Now().Before(c.until) {
-		return c.receives
-	}
-	return maxExtraReceives
-}
-
-// lower does not prolong a limit that is in effect, so that occasional failures cannot keep it down for good.
-func (c *ceiling) lower(receives int, lasting time.Duration) {
-	c.receives = min(c.value(), receives)
-	if now := time.Now(); !now.Before(c.until) {
-		c.until = now.Add(lasting)
-	}
-}
-
-// noteResponse adjusts the prefetch and the number of extra receives to the response to r.
-func (w *Worker) noteResponse(r request, res response, took time.Duration) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-
-	got, slow := len(res.deliveries), took > promptResponse
-	switch {
-	case !r.isExtra():
-		if got == 0 {
-			w.jobTime = 0 // After a pause, the next jobs may be of another kind.
-		}
-	case !res.firstTry, got == 0 && slow:
-		w.extras.failed.lower(r.rank/2, failedCeilingTime)
-	case got == 0:
-		w.extras.empty.lower(r.rank-1, emptyCeilingTime)
-	}
-
-	if got < r.limit || slow {
-		w.extras.allowed = 0
-		clear(w.extras.groups)
-		return
-	}
-	w.extras.grow(res.deliveries)
-}
-
-// stopPatience returns how long a receive may continue after shutdown begins.
-func (w *Worker) stopPatience() time.Duration {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-
-	if w.extras.running > 0 {
-		return max(w.opts.StopTimeout, backlogPatience)
-	}
-	return w.opts.StopTimeout
-}
 
 // followBacklog makes extra receives until ctx ends, and then waits for them.
 func (w *Worker) followBacklog(ctx, calls context.Context) error {
@@ -129,7 +28,7 @@ func (w *Worker) followBacklog(ctx, calls context.Context) error {
 		var rank int
 		n, ok := w.reserve(ctx, func() (size int) {
 			size = w.claimExtraLocked()
-			rank = w.extras.running
+			rank = w.extraReceives
 			return size
 		})
 		if !ok {
@@ -147,10 +46,10 @@ func (w *Worker) claimExtraLocked() int {
 	}
 
 	free, batch := w.capacityLocked()
-	if batch == 0 || free < batch || w.extras.running >= w.extras.limit() {
+	if batch == 0 || free < batch || w.extraReceives >= w.throttle.limit() {
 		return 0
 	}
-	w.extras.running++
+	w.extraReceives++
 	return batch
 }
 
@@ -183,6 +82,6 @@ func (w *Worker) receiveExtra(ctx, calls context.Context, n, rank int) {
 func (w *Worker) extraEnded() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.extras.running--
+	w.extraReceives--
 	w.changedLocked()
 }
