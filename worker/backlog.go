@@ -49,11 +49,14 @@ func (w *Worker) claimExtraLocked() int {
 	if batch == 0 || free < batch || w.extraReceives >= w.throttle.limit() {
 		return 0
 	}
+	if w.opts.BulkHandler != nil && w.reserved+batch > maxBulkRequested {
+		return 0
+	}
 	w.extraReceives++
 	return batch
 }
 
-// receiveExtra makes one receive, for which n heads are reserved. It retries a failure only while that can recover
+// receiveExtra makes one receive, for which n messages are reserved. It retries a failure only while that can recover
 // the messages of a lost response. If the queue is gone, a permanent receiver stops the Worker.
 func (w *Worker) receiveExtra(ctx, calls context.Context, n, rank int) {
 	defer w.extraEnded()

@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -11,6 +12,10 @@ const (
 	minSenders        = 2
 	maxSenders        = 16
 	handlersPerSender = 15
+	// maxBulkSenders lets the deletes of a BulkHandler keep up with its receives.
+	maxBulkSenders = maxBulkRequested / maxBatch
+	// bulkLinger fills the calls for a BulkHandler, whose changes arrive in bursts while all senders are free.
+	bulkLinger = time.Millisecond
 	// callTimeout limits one SQS call, including the SDK's own retries.
 	callTimeout = 15 * time.Second
 	maxQueued   = 100
@@ -34,6 +39,9 @@ func (e *entry) claim() bool { return e.claimed.CompareAndSwap(false, true) }
 
 // batcher combines single deletes or visibility changes into batch calls.
 type batcher struct {
+	senders int           // calls in flight, for each of the two queues
+	linger  time.Duration // how long a call waits for another entry
+
 	queued chan *entry
 	// overdue has the second attempts. It has its own senders, because silent calls can occupy all others.
 	overdue chan *entry
@@ -41,8 +49,13 @@ type batcher struct {
 	call func(ctx context.Context, batch []change) (failed map[string]*entryError, err error)
 }
 
-func newBatcher(call func(context.Context, []change) (map[string]*entryError, error)) *batcher {
-	return &batcher{queued: make(chan *entry, maxQueued), overdue: make(chan *entry, maxQueued), call: call}
+func newBatcher(call func(context.Context, []change) (map[string]*entryError, error), o Options) *batcher {
+	b := &batcher{queued: make(chan *entry, maxQueued), overdue: make(chan *entry, maxQueued), call: call, senders: senders(o.Concurrency)}
+	if o.BulkHandler != nil {
+		b.senders = maxBulkSenders
+		b.linger = bulkLinger
+	}
+	return b
 }
 
 // senders returns how many calls may be in flight for each queue of a batcher. Entries queue up
@@ -53,27 +66,37 @@ func senders(concurrency int) int {
 	return min(max(needed, minSenders), maxSenders)
 }
 
-// run sends the entries of b.queued or b.overdue until ctx ends.
+// run sends the entries of b.queued or b.overdue until ctx ends, and then waits for its calls.
 func (b *batcher) run(ctx context.Context, queue <-chan *entry) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+
+	busy := make(chan struct{}, b.senders)
+	var next *entry
 	for {
-		select {
-		case <-ctx.Done():
-			return
-		case next := <-queue:
-			for next != nil {
-				var batch []*entry
-				batch, next = gather(next, queue)
-				b.send(ctx, batch)
+		busy <- struct{}{} // Every call ends with ctx.
+		if next == nil {
+			select {
+			case next = <-queue:
+			case <-ctx.Done():
+				return
 			}
 		}
+
+		var batch []*entry
+		batch, next = b.gather(next, queue)
+		calls.Go(func() {
+			b.send(ctx, batch)
+			<-busy
+		})
 	}
 }
 
 // gather builds a batch from the queued entries, and returns the entry that did not fit, if any. It skips
 // abandoned entries, because a late renewal would apply to another receiver's lease, or to none.
-func gather(first *entry, queue <-chan *entry) (batch []*entry, excess *entry) {
+func (b *batcher) gather(first *entry, queue <-chan *entry) (batch []*entry, excess *entry) {
 	room := maxBatch
-	for e := first; ; {
+	for e := first; e != nil; e = b.poll(queue) {
 		if len(e.changes) > room {
 			return batch, e
 		}
@@ -82,13 +105,26 @@ func gather(first *entry, queue <-chan *entry) (batch []*entry, excess *entry) {
 			room -= len(e.changes)
 		}
 		if room == 0 {
-			return batch, nil
+			break
 		}
-		select {
-		case e = <-queue:
-		default:
-			return batch, nil
-		}
+	}
+	return batch, nil
+}
+
+// poll returns the next entry, or nil if none arrives within b.linger.
+func (b *batcher) poll(queue <-chan *entry) *entry {
+	if len(queue) > 0 { // The queue has no other reader.
+		return <-queue
+	}
+	if b.linger == 0 {
+		return nil
+	}
+
+	select {
+	case e := <-queue:
+		return e
+	case <-time.After(b.linger):
+		return nil
 	}
 }
 

@@ -26,7 +26,8 @@ func TestBatcherLeavesOut(t *testing.T) {
 			}
 			sent = append(sent, handles)
 			return map[string]*entryError{fmt.Sprint(slices.Index(handles, "kept 4")): {code: "InternalError"}}, nil
-		})
+		}, Options{})
+		b.senders = 1
 		ctx, end := context.WithCancel(t.Context())
 		var all, waiting sync.WaitGroup
 		all.Go(func() { b.run(ctx, b.queued) })

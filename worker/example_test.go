@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -156,6 +158,47 @@ func ExampleBatchHandler() {
 	// deposit failed
 	// deposit
 	// close
+}
+
+// A BulkHandler gets many messages of any queue, and returns an outcome for each. This one
+// stores the valid numbers in one step, and drops the other message.
+func ExampleBulkHandler() {
+	client, url, done := exampleQueue("readings", "17", "broken", "4")
+	defer done()
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	insert := func(_ context.Context, rows []int) error {
+		defer stop()
+		slices.Sort(rows)
+		fmt.Println("inserting", rows)
+		return nil
+	}
+
+	w, err := worker.New(worker.Options{
+		Client: client, QueueURL: url,
+		BulkSize: 3, // hundreds in a real program
+		BulkWait: 10 * time.Second,
+		BulkHandler: func(ctx context.Context, batch []worker.Message) []worker.Outcome {
+			outcomes := slices.Repeat([]worker.Outcome{worker.Ack()}, len(batch))
+			var rows []int
+			for i, m := range batch {
+				row, err := strconv.Atoi(m.Body)
+				if err != nil {
+					outcomes[i] = worker.Drop()
+					continue
+				}
+				rows = append(rows, row)
+			}
+
+			if err := insert(ctx, rows); err != nil {
+				return slices.Repeat([]worker.Outcome{worker.RetryAfter(time.Minute)}, len(batch))
+			}
+			return outcomes
+		},
+	})
+	check(err)
+	check(w.Run(ctx))
+	// Output: inserting [4 17]
 }
 
 // This Worker finds its queue by name, and declares a redrive policy. A message that fails

@@ -13,7 +13,8 @@ import (
 type Handler func(ctx context.Context, m Message) Outcome
 
 // BatchHandler processes the messages that one receive has returned for one FIFO group: one to
-// ten, in order. On a standard queue, and under a redrive policy, each batch has one message.
+// ten, in order. On a standard queue, and under a redrive policy, each batch has one message;
+// for larger ones there, use a [BulkHandler].
 // ctx is cancelled as for a [Handler], also if only one message loses its lease.
 //
 // The Worker deletes the first finished messages with one call. If a message is left, next is
@@ -24,43 +25,80 @@ type Handler func(ctx context.Context, m Message) Outcome
 // outside 0 to len(batch), or 0 with Ack.
 type BatchHandler func(ctx context.Context, batch []Message) (finished int, next Outcome)
 
-// result is what a BatchHandler has returned. The zero value leaves the whole batch unfinished.
-type result struct {
-	finished int
-	next     Outcome
-}
+// invocation calls one kind of handler with a batch. If the result is valid, it gives the messages their outcomes and
+// returns true. Otherwise they stay unfinished.
+type invocation func(ctx context.Context, batch []*delivery) bool
 
-// forBatches adapts h to batches of one message.
-func (h Handler) forBatches(ctx context.Context, batch []Message) (finished int, next Outcome) {
-	o := h(ctx, batch[0])
-	if o.kind == kindAck {
-		return 1, o
+// call makes one call of the handler, within Options.HandlerTimeout. It returns false after a panic or an invalid result.
+func (w *Worker) call(ctx context.Context, batch []*delivery, invoke invocation) bool {
+	id := slog.String("message_id", batch[0].message.ID)
+	size := slog.Int("messages", len(batch))
+	if w.opts.HandlerTimeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, w.opts.HandlerTimeout, ErrHandlerTimeout)
+		defer cancel()
 	}
-	return 0, o
-}
 
-// handle calls the handler. After a panic or an invalid result, it returns the zero value.
-func (w *Worker) handle(ctx context.Context, j *job) result {
 	defer func() {
 		if fault := recover(); fault != nil {
 			w.metrics.panics.Inc()
-			w.log.LogAttrs(ctx, slog.LevelError, "handler panicked", slog.String("message_id", j.first().message.ID),
+			w.log.LogAttrs(ctx, slog.LevelError, "handler panicked", id, size,
 				slog.String("panic", fmt.Sprint(fault)), slog.String("stack", string(debug.Stack())))
+		}
+		if hasTimedOut(ctx) {
+			w.log.LogAttrs(ctx, slog.LevelWarn, "handler timed out", id, size, slog.String("outcome", decisiveOutcome(batch).String()))
 		}
 	}()
 
-	batch := make([]Message, len(j.batch))
-	for i, d := range j.batch {
-		batch[i] = d.message
+	w.metrics.called(len(batch))
+	return invoke(ctx, batch)
+}
+
+// decisiveOutcome returns the first outcome in batch that is not Ack, if there is one.
+func decisiveOutcome(batch []*delivery) Outcome {
+	for _, d := range batch {
+		if d.outcome.kind != kindAck && !d.skipped {
+			return d.outcome
+		}
 	}
-	finished, next := w.handler(ctx, batch)
+	return Ack()
+}
+
+// callSingle is the invocation of a Handler.
+func (w *Worker) callSingle(ctx context.Context, batch []*delivery) bool {
+	batch[0].outcome = w.opts.Handler(ctx, batch[0].message)
+	return true
+}
+
+// callBatch is the invocation of a BatchHandler.
+func (w *Worker) callBatch(ctx context.Context, batch []*delivery) bool {
+	finished, next := w.opts.BatchHandler(ctx, messagesOf(batch))
 
 	acksNothing := finished == 0 && next.kind == kindAck
 	if finished < 0 || finished > len(batch) || acksNothing {
 		w.log.LogAttrs(ctx, slog.LevelError, "handler returned an invalid count; its batch stays unfinished",
-			slog.String("message_id", j.first().message.ID), slog.Int("messages", len(batch)),
+			slog.String("message_id", batch[0].message.ID), slog.Int("messages", len(batch)),
 			slog.Int("finished", finished), slog.String("outcome", next.String()))
-		return result{}
+		return false
 	}
-	return result{finished: finished, next: next}
+
+	for i, d := range batch {
+		switch {
+		case i < finished:
+			d.outcome = Ack()
+		case i == finished && next.kind != kindAck:
+			d.outcome = next
+		default:
+			d.skipped = true
+		}
+	}
+	return true
+}
+
+func messagesOf(batch []*delivery) []Message {
+	messages := make([]Message, len(batch))
+	for i, d := range batch {
+		messages[i] = d.message
+	}
+	return messages
 }

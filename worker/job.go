@@ -2,48 +2,85 @@ package worker
 
 import (
 	"context"
+	"slices"
+	"sync"
 	"time"
 )
 
-// job is one call of the handler, until its messages are settled. In a FIFO queue, they remain the
-// first held messages of their group for that long, unless the handler gets stuck.
+// run is the messages of a job that depend on each other: consecutive messages of one FIFO group from one receive,
+// or one message of a standard queue. It is never empty. Its messages remain the first held messages of their group
+// until they are settled, unless the handler gets stuck.
+type run []*delivery
+
+func (r run) last() *delivery { return r[len(r)-1] }
+
+// job is the work of one handler, until its messages are settled. Only a BulkHandler gets several runs.
 type job struct {
-	batch     []*delivery // never empty
-	started   time.Time
+	runs      []run
+	batch     []*delivery             // the messages of all runs
 	cancel    context.CancelCauseFunc // cancels the handler
 	postponed bool                    // the handler is not called, because the first message keeps hanging
 
-	// stuck is set if the handler has outlasted both its time limit and a lease. Worker.mu guards it.
-	stuck bool
+	// Guarded by Worker.mu.
+	started time.Time // of the handler's current call
+	stuck   bool      // the handler has outlasted both its time limit and a lease
+}
+
+func newJob(runs []run, cancel context.CancelCauseFunc) *job {
+	j := &job{runs: runs, batch: slices.Concat(runs...), started: time.Now(), cancel: cancel}
+	for _, r := range runs {
+		for _, d := range r {
+			d.stage = running
+			d.job = j
+			d.run = r
+		}
+	}
+	return j
 }
 
 func (j *job) first() *delivery { return j.batch[0] }
 
-func (j *job) last() *delivery { return j.batch[len(j.batch)-1] }
-
-// batchLocked returns the messages of the job that begins with head.
-func (w *Worker) batchLocked(head *delivery) []*delivery {
-	batch := []*delivery{head}
-	if w.opts.BatchHandler == nil || head.group == nil {
-		return batch
+// runLocked returns the longest run that begins with head. It shares its memory with the group.
+func (w *Worker) runLocked(head *delivery) run {
+	if w.opts.Handler != nil || head.group == nil {
+		return run{head}
 	}
 
 	// A later receive may repeat the messages, if their leases have expired.
-	for _, d := range head.group.held[1:] {
-		if d.attempt != head.attempt {
-			break
-		}
-		batch = append(batch, d)
+	held := head.group.held
+	if end := slices.IndexFunc(held, func(d *delivery) bool { return d.attempt != head.attempt }); end >= 0 {
+		return held[:end]
 	}
-	return batch
+	return held
 }
 
 // process runs the handler of j and settles its messages.
 func (w *Worker) process(ctx, handling context.Context, j *job) {
-	var r result // stays unfinished if the handler does not return
 	// These calls are deferred so that they also run after runtime.Goexit.
-	defer w.settled(ctx, j)
-	defer func() { w.settle(ctx, j, r) }()
+	defer w.finished()
+	defer w.settleRuns(ctx, j)
 	defer w.returned(ctx, j)
-	r = w.handleInTime(handling, j)
+
+	switch {
+	case j.postponed:
+		j.first().outcome = w.postpone(handling, j.first())
+	case w.opts.BulkHandler != nil:
+		w.handleBulk(handling, j)
+	case w.opts.BatchHandler != nil:
+		w.call(handling, j.batch, w.callBatch)
+	default:
+		w.call(handling, j.batch, w.callSingle)
+	}
+}
+
+// settleRuns settles the runs of j independently of each other.
+func (w *Worker) settleRuns(ctx context.Context, j *job) {
+	var runs sync.WaitGroup
+	for _, r := range j.runs {
+		runs.Go(func() {
+			w.settle(ctx, r)
+			w.settled(ctx, r)
+		})
+	}
+	runs.Wait()
 }

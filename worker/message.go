@@ -48,6 +48,15 @@ func (m Message) Decode() ([]byte, error) {
 	return codec.Decode(m.Body, m.BodyEncoding)
 }
 
+// size returns the bytes of the body and the attributes, as SQS counts them.
+func (m Message) size() int {
+	n := len(m.Body)
+	for name, a := range m.Attributes {
+		n += len(name) + len(aws.ToString(a.DataType)) + len(aws.ToString(a.StringValue)) + len(a.BinaryValue)
+	}
+	return n
+}
+
 func newMessage(raw types.Message, received time.Time, decode func(string, string) ([]byte, error)) Message {
 	system := raw.Attributes
 	m := Message{

@@ -41,6 +41,9 @@ func (o Outcome) String() string {
 	return o.kind.String()
 }
 
+// deletes reports whether o asks for a delete.
+func (o Outcome) deletes() bool { return o.kind == kindAck || o.kind == kindDrop }
+
 // Ack deletes the message.
 func Ack() Outcome { return Outcome{kind: kindAck} }
 

@@ -3,6 +3,7 @@ package worker_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -19,11 +20,13 @@ import (
 const storageLatency = 20 * time.Millisecond
 
 // backlog is a job for a Worker with 100 handlers that do nothing, and otherwise default options.
+// A BulkHandler instead has the default Concurrency, and takes one round trip for each call.
 type backlog struct {
 	name, queue      string
 	maxReceives      int
 	messages, groups int
 	batches          bool
+	bulkSize         int
 	goal             float64 // messages per round trip
 }
 
@@ -33,6 +36,12 @@ var backlogs = []backlog{
 	{name: "fifo-redrive", queue: "q.fifo", maxReceives: 5, messages: 3000, groups: 1000, goal: 30},
 	{name: "one-group", queue: "q.fifo", messages: 300, groups: 1, goal: 0.85},
 	{name: "one-group-batches", queue: "q.fifo", messages: 300, groups: 1, batches: true, goal: 4},
+	{name: "bulk-standard", queue: "q", messages: 10_000, groups: 1000, bulkSize: 100, goal: 100},
+	{name: "bulk-standard-1000", queue: "q", messages: 10_000, groups: 1000, bulkSize: 1000, goal: 100},
+	{name: "bulk-standard-redrive", queue: "q", maxReceives: 5, messages: 10_000, groups: 1000, bulkSize: 100, goal: 100},
+	{name: "bulk-fifo", queue: "q.fifo", messages: 10_000, groups: 1000, bulkSize: 100, goal: 100},
+	{name: "bulk-fifo-redrive", queue: "q.fifo", maxReceives: 5, messages: 3000, groups: 1000, bulkSize: 100, goal: 30},
+	{name: "bulk-one-group", queue: "q.fifo", messages: 300, groups: 1, bulkSize: 100, goal: 1.5},
 }
 
 // BenchmarkRoundTrips drains backlogs through a gateway that is 20 ms from its topic server.
@@ -115,12 +124,22 @@ func (s *stack) drainBacklog(url string, job backlog) (roundTrips float64) {
 	}
 
 	o := worker.Options{Client: s.client, QueueURL: url, Concurrency: 100}
-	if job.batches {
+	switch {
+	case job.bulkSize > 0:
+		testcheck.Must(s.t, pass(ctx, time.Second)) // The messages are then older than BulkWait.
+		o.Concurrency = 0
+		o.BulkSize = job.bulkSize
+		o.BulkHandler = func(ctx context.Context, batch []worker.Message) []worker.Outcome {
+			testcheck.Must(s.t, pass(ctx, storageLatency))
+			count(len(batch))
+			return slices.Repeat([]worker.Outcome{worker.Ack()}, len(batch))
+		}
+	case job.batches:
 		o.BatchHandler = func(_ context.Context, batch []worker.Message) (int, worker.Outcome) {
 			count(len(batch))
 			return len(batch), worker.Ack()
 		}
-	} else {
+	default:
 		o.Handler = func(context.Context, worker.Message) worker.Outcome {
 			count(1)
 			return worker.Ack()

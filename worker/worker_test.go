@@ -30,7 +30,7 @@ func TestOptions(t *testing.T) {
 		"Client":              func(o *Options) { o.Client = nil },
 		"QueueURL":            func(o *Options) { o.QueueURL = "" },
 		"Handler":             func(o *Options) { o.Handler = nil },
-		"only one of Handler": func(o *Options) { o.BatchHandler = o.Handler.forBatches },
+		"only one of Handler": func(o *Options) { o.BatchHandler = func(context.Context, []Message) (int, Outcome) { return 1, Ack() } },
 		"Concurrency -1":      func(o *Options) { o.Concurrency = -1 },
 		"Concurrency 1000":    func(o *Options) { o.Concurrency = 100_001 },
 		"Prefetch":            func(o *Options) { o.Prefetch = 100_001 },
@@ -48,6 +48,35 @@ func TestOptions(t *testing.T) {
 		change(&o)
 		if _, err := New(o); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", want, err)
+		}
+	}
+}
+
+func TestBulkOptions(t *testing.T) {
+	t.Parallel()
+	good := Options{
+		Client: &sqs.Client{}, QueueURL: "http://x/q", BulkHandler: func(context.Context, []Message) []Outcome { return nil },
+		Concurrency: 1, Receivers: 1000, BulkSize: 1000, BulkBytes: 1 << 30, BulkWait: time.Hour,
+	}
+	if _, err := New(good); err != nil {
+		t.Errorf("the highest options: %v", err)
+	}
+
+	single := func(context.Context, Message) Outcome { return Ack() }
+	for want, change := range map[string]func(*Options){
+		"only one":             func(o *Options) { o.Handler = single },
+		"BulkSize 1001":        func(o *Options) { o.BulkSize++ },
+		"BulkSize -1":          func(o *Options) { o.BulkSize = -1 },
+		"BulkBytes 1073741825": func(o *Options) { o.BulkBytes++ },
+		"BulkBytes -1":         func(o *Options) { o.BulkBytes = -1 },
+		"BulkWait 2h":          func(o *Options) { o.BulkWait *= 2 },
+		"Receivers 1001":       func(o *Options) { o.Receivers++ },
+		"need BulkHandler":     func(o *Options) { o.Handler, o.BulkHandler = single, nil },
+	} {
+		o := good
+		change(&o)
+		if _, err := New(o); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got the error %v, want %q", err, want)
 		}
 	}
 }

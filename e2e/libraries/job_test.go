@@ -61,6 +61,8 @@ type scenario struct {
 
 	noRedrive bool // lets the workers prefetch
 	prefetch  int
+	configure func(j *job, o *worker.Options) // may be nil
+	excuses   bool                            // The faults may use up attempts, and repeat handled messages.
 }
 
 // job is a running scenario.
@@ -115,6 +117,7 @@ func (s scenario) newJob(t *testing.T, events *testfault.Events) *job {
 		plan:   s.plan,
 		calls:  make(map[action]int),
 	}
+	c.record.excuses = s.excuses
 	return &job{scenario: s, t: t, server: server, client: c, url: url, deadLetters: deadLetters}
 }
 
@@ -144,6 +147,9 @@ func (j *job) startWorker(i int) {
 	if !j.noRedrive {
 		opts.MaxAttempts = maxAttempts
 		opts.DeadLetterQueue = path.Base(j.deadLetters)
+	}
+	if j.configure != nil {
+		j.configure(j, &opts)
 	}
 	w, err := worker.New(opts)
 	testcheck.Must(j.t, err)

@@ -16,9 +16,10 @@ import (
 // record is what the client and the handlers have seen. The body of a message is its index, and
 // the messages are dealt to the groups in turn.
 type record struct {
-	fifo   bool
-	groups int
-	events *testfault.Events
+	fifo    bool
+	groups  int
+	events  *testfault.Events
+	excuses bool // see scenario
 
 	mu         sync.Mutex
 	messages   []history
@@ -105,6 +106,18 @@ func (r *record) handled() int {
 	return len(r.messages) - r.unhandled
 }
 
+func (r *record) deadLetters() (indexes []int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	for i, h := range r.messages {
+		if h.deadLettered {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
+}
+
 // verdict returns all violations, once every send is confirmed and the queue is empty.
 func (r *record) verdict() []string {
 	r.mu.Lock()
@@ -112,6 +125,9 @@ func (r *record) verdict() []string {
 
 	all := slices.Clone(r.violations)
 	for i, h := range r.messages {
+		if r.excuses && (h.deadLettered || h.handled > h.failures) {
+			continue
+		}
 		if violation := h.violation(r.fifo); violation != "" {
 			all = append(all, fmt.Sprintf("message %d %s: %+v", i, violation, h))
 		}
