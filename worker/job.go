@@ -75,12 +75,15 @@ func (w *Worker) process(ctx, handling context.Context, j *job) {
 
 // settleRuns settles the runs of j independently of each other.
 func (w *Worker) settleRuns(ctx context.Context, j *job) {
-	var runs sync.WaitGroup
-	for _, r := range j.runs {
-		runs.Go(func() {
-			w.settle(ctx, r)
-			w.settled(ctx, r)
-		})
+	settle := func(r run) {
+		w.settle(ctx, r)
+		w.settled(ctx, r)
 	}
-	runs.Wait()
+
+	var others sync.WaitGroup
+	for _, r := range j.runs[1:] {
+		others.Go(func() { settle(r) })
+	}
+	settle(j.runs[0])
+	others.Wait()
 }

@@ -42,9 +42,8 @@ type flaw struct {
 // sink is a BulkHandler for messages with flaws. An attempt has failed if the handler has returned another outcome
 // than Ack for the message, or if the message has ruined a call in which it was alone.
 type sink struct {
-	job     *job
-	flaws   map[int]flaw
-	outages bool // They can use up attempts.
+	job   *job
+	flaws map[int]flaw
 
 	mu       sync.Mutex
 	failures map[int]int
@@ -58,7 +57,7 @@ func TestBulkHandler(t *testing.T) {
 			for _, noRedrive := range []bool{false, true} {
 				for _, outages := range []bool{false, true} {
 					t.Run(fmt.Sprintf("seed=%d/%s/redrive=%t/outages=%t", seed, q.name, !noRedrive, outages), func(t *testing.T) {
-						runBulkJob(t, scenario{queue: q, noRedrive: noRedrive}, outages, seed)
+						runBulkJob(t, scenario{queue: q, noRedrive: noRedrive, outages: outages}, seed)
 					})
 				}
 			}
@@ -66,14 +65,14 @@ func TestBulkHandler(t *testing.T) {
 	}
 }
 
-func runBulkJob(t *testing.T, s scenario, outages bool, seed uint64) {
+func runBulkJob(t *testing.T, s scenario, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	s.messages = 300
 	s.groups = []int{100, 7, 30}[seed%3]
 	s.interval = time.Duration(random.IntN(20)) * time.Millisecond
 	s.work = time.Duration(random.IntN(300)) * time.Millisecond
 
-	sink := &sink{flaws: map[int]flaw{}, outages: outages, failures: map[int]int{}}
+	sink := &sink{flaws: map[int]flaw{}, failures: map[int]int{}}
 	var poison []int
 	for n, index := range random.Perm(s.messages)[:4*len(mishaps)] {
 		f := flaw{mishaps[n%len(mishaps)], 1 + random.IntN(maxAttempts-1)}
@@ -103,8 +102,7 @@ func runBulkJob(t *testing.T, s scenario, outages bool, seed uint64) {
 		o.StopTimeout = 5 * time.Minute
 	}
 
-	if outages {
-		s.excuses = true
+	if s.outages {
 		faultRandom := rand.New(rand.NewPCG(seed, 1))
 		s.plan = func(a action, n int) fault {
 			f := faults[faultRandom.IntN(len(faults))]
@@ -119,7 +117,7 @@ func runBulkJob(t *testing.T, s scenario, outages bool, seed uint64) {
 		for round := range 3 {
 			j.awaitHandled(1 + round*s.messages/3)
 			testcheck.Sleep(time.Duration(random.IntN(500)) * time.Millisecond)
-			if outages && round == 1 {
+			if s.outages && round == 1 {
 				j.killServer()
 			}
 			j.restartWorkers()
@@ -128,7 +126,7 @@ func runBulkJob(t *testing.T, s scenario, outages bool, seed uint64) {
 		j.awaitEmptyQueue()
 		j.readDeadLetters()
 		slices.Sort(poison)
-		if got := j.client.record.deadLetters(); !outages && !slices.Equal(got, poison) {
+		if got := j.client.record.deadLetters(); !s.outages && !slices.Equal(got, poison) {
 			j.t.Errorf("the dead letters are %v, want %v", got, poison)
 		}
 	})
@@ -201,12 +199,16 @@ func (s *sink) noteAttempt(m worker.Message) {
 // check verifies the receive counts, and the composition of the batch under a redrive policy.
 func (s *sink) check(batch []worker.Message) {
 	j := s.job
+	// Without a policy, a message also returns at a stop, or behind a failed message of its group.
+	mayReturnUnseen := j.noRedrive || j.outages
+	// A standard queue applies a repeated visibility change to the next delivery, so two can be handled at once.
+	mayOverlap := j.outages && !j.client.record.fifo
+
 	groups := map[string]bool{}
 	for _, m := range batch {
-		// Without a policy, a message also returns at a stop, or behind a failed message of its group.
-		least := s.failures[indexOf(m.Body)] + 1
-		if m.ReceiveCount < least || m.ReceiveCount > least && !j.noRedrive && !s.outages {
-			j.t.Errorf("message %s has the receive count %d, want %d", m.Body, m.ReceiveCount, least)
+		want := s.failures[indexOf(m.Body)] + 1
+		if m.ReceiveCount < want && !mayOverlap || m.ReceiveCount > want && !mayReturnUnseen {
+			j.t.Errorf("message %s has the receive count %d, want %d", m.Body, m.ReceiveCount, want)
 		}
 		if j.noRedrive {
 			continue

@@ -62,7 +62,7 @@ type scenario struct {
 	noRedrive bool // lets the workers prefetch
 	prefetch  int
 	configure func(j *job, o *worker.Options) // may be nil
-	excuses   bool                            // The faults may use up attempts, and repeat handled messages.
+	outages   bool                            // Faults may use up attempts, and repeat handled messages.
 }
 
 // job is a running scenario.
@@ -117,7 +117,7 @@ func (s scenario) newJob(t *testing.T, events *testfault.Events) *job {
 		plan:   s.plan,
 		calls:  make(map[action]int),
 	}
-	c.record.excuses = s.excuses
+	c.record.outages = s.outages
 	return &job{scenario: s, t: t, server: server, client: c, url: url, deadLetters: deadLetters}
 }
 

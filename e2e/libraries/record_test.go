@@ -19,7 +19,7 @@ type record struct {
 	fifo    bool
 	groups  int
 	events  *testfault.Events
-	excuses bool // see scenario
+	outages bool // see scenario
 
 	mu         sync.Mutex
 	messages   []history
@@ -125,7 +125,7 @@ func (r *record) verdict() []string {
 
 	all := slices.Clone(r.violations)
 	for i, h := range r.messages {
-		if r.excuses && (h.deadLettered || h.handled > h.failures) {
+		if r.outages && (h.deadLettered || h.handled > h.failures) {
 			continue
 		}
 		if violation := h.violation(r.fifo); violation != "" {
