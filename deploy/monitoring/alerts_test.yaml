@@ -21,6 +21,22 @@ tests:
               summary: "The oldest message in orders is 1h 0m 0s old. Check its consumers."
               runbook: docs/troubleshooting.md#daily-incidents
 
+  - name: one blocked group fires after 40 minutes, although the other groups continue
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_queue_oldest_message_age_seconds{queue="orders.fifo"}', values: 1+60x45}
+      - {series: 'sqsgate_queue_messages{queue="orders.fifo",state="in_flight"}', values: 1x45}
+      - {series: 'sqsgate_queue_received_messages_total{queue="orders.fifo"}', values: 0+6000x45}
+    alert_rule_test:
+      - {alertname: SqsgateBacklogOld, eval_time: 39m, exp_alerts: []}
+      - alertname: SqsgateBacklogOld
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: {severity: warning, queue: orders.fifo}
+            exp_annotations:
+              summary: "The oldest message in orders.fifo is 40m 1s old. Check its consumers."
+              runbook: docs/troubleshooting.md#daily-incidents
+
   - name: a backlog fires at 80% of its retention period until that is raised, also in a dead-letter queue
     interval: 1m
     input_series:
