@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"sqsgate/codec"
 	"sqsgate/consumer/internal/bodies"
@@ -31,6 +32,24 @@ func (c *Consumer) Spans(ctx context.Context, spec Spec, state lease.State) ([]S
 		spans = append(spans, Span{id, partitions[id].first(state), partitions[id].End})
 	}
 	return spans, searchError(err)
+}
+
+// FirstSince returns the offset and the write time of the first message of a span that was written at or after since. The
+// offset is span.End if there is none.
+func (c *Consumer) FirstSince(ctx context.Context, spec Spec, span Span, since time.Time) (offset int64, written time.Time, err error) {
+	log := c.newTopicClient(&spec).random(span.Partition)
+	m, err := log.At(ctx, span.From)
+	if err == nil && m != nil && millis(m.WriteTime).Before(since) {
+		m = nil
+		err = log.Since(ctx, span.From, span.End, since, func(first *ydb.Message) bool {
+			m = first
+			return false
+		})
+	}
+	if err != nil || m == nil || m.Offset >= span.End {
+		return span.End, time.Time{}, searchError(err)
+	}
+	return m.Offset, millis(m.WriteTime), nil
 }
 
 // Reach returns the earliest write time at which a search can still find deleted messages, in ms since the epoch. It

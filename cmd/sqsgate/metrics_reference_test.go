@@ -33,6 +33,7 @@ This page lists the metrics of sqsgate. [Monitoring](monitoring.md) says how to 
 var metricSections = []struct{ title, pattern, note string }{
 	{"Readiness", "readiness_", ""},
 	{"Queue depth", "queue_(messages|oldest|retention|redrive|info|depth)", "A queue's [depth](monitoring.md#queue-depth) is exported only by its *owner*, the gateway that serves its receives."},
+	{"Topic API readers", "reader_", "See [Monitoring](monitoring.md#topic-api-readers)."},
 	{"Queue traffic", "queue_(sent|deduplicated|received|redelivered|empty|deleted|expired|traffic)_", "Each gateway exports the [traffic](monitoring.md#queue-traffic) of its own clients."},
 	{"Requests", "gateway_|policy_", ""},
 	{"Sends", "partition_", ""},

@@ -2,6 +2,7 @@ package depth
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -42,7 +43,8 @@ const (
 // Options configures Metrics.
 type Options struct {
 	// MaxQueues bounds the exported queues. 0 exports none. Queues with messages come first, then dead-letter queues,
-	// then queues in use. The same limit applies separately to the queues with traffic counters.
+	// then queues in use. The same limit applies separately to the queues with traffic counters, and to the
+	// consumers of other applications.
 	MaxQueues int
 	// Filter selects queues by name. Nil selects all.
 	Filter *regexp.Regexp
@@ -60,6 +62,8 @@ type Options struct {
 // partition, up to 2,000 visible messages or 1 MiB, and 16 MiB of delayed messages. Later messages count as
 // visible. YDB returns a whole storage blob for even a small read, so a backlog that only grows is reread only
 // after five minutes, and then once an hour.
+//
+// At most every readersInterval, a refresh also describes each topic, and measures the consumers of other applications.
 type Metrics struct {
 	broker *broker.Broker
 	log    *slog.Logger
@@ -70,6 +74,7 @@ type Metrics struct {
 	redriveIgnored                                   *prometheus.Desc
 
 	traffic *traffic.Collector
+	readers *readers
 
 	mu      sync.Mutex
 	samples map[depthKey]depthSample
@@ -109,6 +114,7 @@ func NewMetrics(b *broker.Broker, log *slog.Logger, opts Options) *Metrics {
 		omitted:   desc("sqsgate_queue_depth_omitted", "Queues whose depth is not exported because of metrics.max_queues. Alert above 0."),
 		unknown:   desc("sqsgate_queue_depth_unknown", "Queues whose depth is not exported because they have not been counted in the last three minutes."),
 		traffic:   traffic.NewCollector(b.Traffic, opts.MaxQueues, opts.Filter),
+		readers:   newReaders(b, opts.MaxQueues),
 
 		retentionUsed: desc("sqsgate_queue_retention_used_seconds",
 			"How much of the retention period the oldest message of a queue has used, while a restore makes that less than its age. Otherwise the series is absent.", "queue"),
@@ -123,6 +129,7 @@ func (m *Metrics) Describe(out chan<- *prometheus.Desc) {
 		out <- d
 	}
 	m.traffic.Describe(out)
+	m.readers.describe(out)
 }
 
 // Collect implements prometheus.Collector.
@@ -170,6 +177,7 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 	}
 	gauge(m.omitted, float64(len(queues)-exported))
 	gauge(m.unknown, float64(unknown))
+	m.readers.collect(out, queues[:exported])
 }
 
 // Close ends a running refresh and waits for it. Later scrapes start no refresh.
@@ -260,12 +268,12 @@ func (m *Metrics) startRefresh(exported, omitted []*catalog.Queue) <-chan struct
 	go func() {
 		defer close(done)
 		defer cancel()
-		m.refresh(ctx, queues)
+		m.refresh(ctx, queues, exported)
 	}()
 	return done
 }
 
-func (m *Metrics) refresh(ctx context.Context, queues []*catalog.Queue) {
+func (m *Metrics) refresh(ctx context.Context, queues, exported []*catalog.Queue) {
 	began := time.Now()
 	var g errgroup.Group
 	g.SetLimit(refreshWorkers)
@@ -275,7 +283,7 @@ func (m *Metrics) refresh(ctx context.Context, queues []*catalog.Queue) {
 		}
 		g.Go(func() error { return m.refreshQueue(ctx, depthKeyOf(q)) })
 	}
-	if err := g.Wait(); err != nil && ctx.Err() == nil {
+	if err := errors.Join(g.Wait(), m.readers.refresh(ctx, exported)); err != nil && ctx.Err() == nil {
 		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot refresh the depth metrics of some queues", slog.Any("error", err))
 	}
 	m.mu.Lock()

@@ -47,7 +47,7 @@ func (s Scraper) Gather() (gauges, counters map[string]float64) {
 	counters = make(map[string]float64)
 	for _, family := range families {
 		for _, m := range family.GetMetric() {
-			key := []string{strings.TrimPrefix(family.GetName(), "sqsgate_queue_")}
+			key := []string{strings.TrimPrefix(strings.TrimPrefix(family.GetName(), "sqsgate_"), "queue_")}
 			for _, label := range m.GetLabel() {
 				key = append(key, label.GetValue())
 			}

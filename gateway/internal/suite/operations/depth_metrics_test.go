@@ -174,7 +174,7 @@ func TestDepthBoundAndFilter(t *testing.T) {
 		s.CreateQueue("c", nil)
 		s.CreateQueue("Filtered", teststack.RedriveTo("a"))
 		values := teststack.NewScraper(t, s, depth.Options{MaxQueues: 2, Filter: regexp.MustCompile("^[a-z]")}).Refreshed()
-		want := map[string]float64{"info true false a": 1, "info false true b.fifo": 1, "depth_omitted": 1, "depth_unknown": 0, "traffic_omitted": 0}
+		want := map[string]float64{"info true false a": 1, "info false true b.fifo": 1, "depth_omitted": 1, "depth_unknown": 0, "traffic_omitted": 0, "reader_omitted": 0}
 		for _, name := range []string{"a", "b.fifo"} {
 			want["retention_seconds "+name] = 345600
 			for _, key := range []string{"messages %s visible", "messages %s in_flight", "messages %s delayed", "oldest_message_age_seconds %s"} {
@@ -301,7 +301,7 @@ func TestStaleDepthIsNotExported(t *testing.T) {
 		wantDepth(t, metrics.Scrape(), "closed", admin.QueueDepth{Waiting: 1})
 		testcheck.Elapse(4 * time.Minute)
 		want := map[string]float64{"info false false closed": 1, "info false false open": 1, "depth_omitted": 0, "depth_unknown": 2}
-		maps.Copy(want, map[string]float64{"retention_seconds closed": 345600, "retention_seconds open": 345600, "traffic_omitted": 0})
+		maps.Copy(want, map[string]float64{"retention_seconds closed": 345600, "retention_seconds open": 345600, "traffic_omitted": 0, "reader_omitted": 0})
 		if diff := cmp.Diff(want, metrics.Scrape()); diff != "" {
 			t.Errorf("metrics (-want +got):\n%s", diff)
 		}
@@ -320,7 +320,7 @@ func TestOnlyTheOwnerExportsDepth(t *testing.T) {
 		want := admin.QueueDepth{Waiting: 5, InFlight: 1, OldestAgeSeconds: 7}
 		wantDepth(t, teststack.NewScraper(t, owner.Stack, teststack.AllQueues()).Refreshed(), "orders", want)
 		values := teststack.NewScraper(t, others[0].Stack, teststack.AllQueues()).Refreshed()
-		if want := map[string]float64{"depth_omitted": 0, "depth_unknown": 0, "traffic_omitted": 0}; !maps.Equal(values, want) {
+		if want := map[string]float64{"depth_omitted": 0, "depth_unknown": 0, "traffic_omitted": 0, "reader_omitted": 0}; !maps.Equal(values, want) {
 			t.Errorf("the other gateway exports %v", values)
 		}
 		wantAdminDepth(t, others[0].Stack, want)

@@ -1,0 +1,216 @@
+package depth
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
+
+	"sqsgate/gateway/broker"
+	"sqsgate/gateway/catalog"
+)
+
+const (
+	// readersInterval is the shortest time between two measurements of a topic's consumers.
+	readersInterval = 25 * time.Second
+	// readersBudget is the time after which a refresh starts on no further topics. It also limits each topic.
+	readersBudget = 10 * time.Second
+	// readersPerTopic limits the exported consumers of one topic.
+	readersPerTopic = 20
+)
+
+// readers exports the lag of the consumers with which other applications read the queues' topics.
+type readers struct {
+	broker *broker.Broker
+	limit  int // of the exported consumers of all topics
+
+	uncommitted, age, retention, omitted *prometheus.Desc
+
+	mu     sync.Mutex
+	topics map[topicKey]topicSample
+}
+
+// topicKey distinguishes a topic from an earlier one at the same path.
+type topicKey struct{ path, created string }
+
+func topicKeyOf(q *catalog.Queue) topicKey { return topicKey{q.Topic, q.TopicCreated} }
+
+type topicSample struct {
+	readers []reader // in order of name; replaced, never changed
+	omitted int
+	tried   time.Time
+	failing bool
+}
+
+type reader struct {
+	broker.TopicConsumer
+	meter    *broker.LagMeter
+	lag      broker.ConsumerLag
+	measured time.Time // of the last success
+}
+
+func newReaders(b *broker.Broker, limit int) *readers {
+	desc := func(name, help string) *prometheus.Desc {
+		return prometheus.NewDesc(name, help, []string{"topic", "consumer"}, nil)
+	}
+	return &readers{
+		broker:      b,
+		limit:       limit,
+		topics:      make(map[topicKey]topicSample),
+		uncommitted: desc("sqsgate_reader_uncommitted_messages", "Stored messages that a Topic API consumer has not committed."),
+		age:         desc("sqsgate_reader_oldest_message_age_seconds", "Age of the oldest of those messages, or 0 if there is none."),
+		retention:   desc("sqsgate_reader_retention_seconds", "Age at which the topic can remove those messages. The series is absent if no age limits them."),
+		omitted: prometheus.NewDesc("sqsgate_reader_omitted",
+			"Consumers that are not exported, because their topic has over 20, or all topics have over metrics.max_queues.", nil, nil),
+	}
+}
+
+func (r *readers) describe(out chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{r.uncommitted, r.age, r.retention, r.omitted} {
+		out <- d
+	}
+}
+
+// collect exports the consumers of the queues' topics.
+func (r *readers) collect(out chan<- prometheus.Metric, queues []*catalog.Queue) {
+	r.mu.Lock()
+	topics := maps.Clone(r.topics)
+	r.mu.Unlock()
+
+	omitted := 0
+	exported := map[string]bool{} // by path, because a queue can outlive its topic
+	for _, q := range queues {
+		sample := topics[topicKeyOf(q)]
+		if exported[q.Topic] || len(sample.readers)+sample.omitted == 0 {
+			continue
+		}
+		exported[q.Topic] = true
+		omitted += sample.omitted
+
+		for _, c := range sample.readers {
+			if time.Since(c.measured) >= depthMaxAge {
+				continue
+			}
+			gauge := func(d *prometheus.Desc, value float64) {
+				out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, q.Topic, c.Name)
+			}
+			gauge(r.uncommitted, float64(c.lag.Uncommitted))
+			gauge(r.age, c.lag.Age.Seconds())
+			if !c.Important && c.Kept > 0 {
+				gauge(r.retention, c.Kept.Seconds())
+			}
+		}
+	}
+	out <- prometheus.MustNewConstMetric(r.omitted, prometheus.GaugeValue, float64(omitted))
+}
+
+// refresh measures the consumers of the queues' topics that are due, and forgets all other topics. If a topic keeps
+// failing, only the first failure returns an error.
+func (r *readers) refresh(ctx context.Context, queues []*catalog.Queue) error {
+	began := time.Now()
+	var g errgroup.Group
+	g.SetLimit(refreshWorkers)
+	for _, q := range r.due(queues) {
+		if ctx.Err() != nil || time.Since(began) >= readersBudget {
+			break
+		}
+		g.Go(func() error { return r.refreshTopic(ctx, q) })
+	}
+	return g.Wait()
+}
+
+// due returns one queue of each topic that needs a refresh, the stalest first.
+func (r *readers) due(queues []*catalog.Queue) (due []*catalog.Queue) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	topics := make(map[topicKey]topicSample)
+	for _, q := range queues {
+		key := topicKeyOf(q)
+		if _, listed := topics[key]; listed {
+			continue
+		}
+		topics[key] = r.topics[key]
+		if time.Since(topics[key].tried) >= readersInterval {
+			due = append(due, q)
+		}
+	}
+	r.topics = topics
+
+	slices.SortStableFunc(due, func(a, b *catalog.Queue) int { return topics[topicKeyOf(a)].tried.Compare(topics[topicKeyOf(b)].tried) })
+	return due
+}
+
+func (r *readers) refreshTopic(ctx context.Context, q *catalog.Queue) error {
+	ctx, cancel := context.WithTimeout(ctx, readersBudget)
+	defer cancel()
+
+	var list []reader
+	consumers, err := r.broker.TopicConsumers(ctx, q)
+	if err == nil {
+		consumers = slices.DeleteFunc(consumers, func(c broker.TopicConsumer) bool { return !r.isReader(ctx, &c) })
+		list = r.admit(topicKeyOf(q), consumers)
+	}
+	for i := range list {
+		lag, measureErr := list[i].meter.Measure(ctx, q)
+		if measureErr == nil {
+			list[i].lag = lag
+			list[i].measured = time.Now()
+		}
+		err = errors.Join(err, measureErr)
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	sample := r.topics[topicKeyOf(q)]
+	isNews := err != nil && !sample.failing && !errors.Is(err, catalog.ErrNotFound)
+	if list != nil {
+		sample.readers = list
+	}
+	sample.tried = time.Now()
+	sample.failing = err != nil
+	r.topics[topicKeyOf(q)] = sample
+	if isNews {
+		return fmt.Errorf("the consumers of %s: %w", q.Topic, err)
+	}
+	return nil
+}
+
+// isReader reports whether a consumer belongs to another application. That includes one that the
+// catalog lists as a queue which has never been used.
+func (r *readers) isReader(ctx context.Context, c *broker.TopicConsumer) bool {
+	if c.Kind != broker.QueueConsumer {
+		return c.Kind == broker.OtherConsumer
+	}
+	return c.Entry != nil && c.Name != r.broker.DefaultConsumer && r.broker.Catalog.OnlyFound(ctx, c.Entry)
+}
+
+// admit makes as many consumers a topic's readers as the limits allow, and returns a copy of those readers.
+func (r *readers) admit(key topicKey, consumers []broker.TopicConsumer) []reader {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	sample := r.topics[key]
+	room := r.limit + len(sample.readers)
+	for _, other := range r.topics {
+		room -= len(other.readers)
+	}
+
+	var list []reader
+	for _, c := range consumers[:min(len(consumers), room, readersPerTopic)] {
+		next := reader{meter: broker.NewLagMeter(r.broker, c.Name)}
+		if i := slices.IndexFunc(sample.readers, func(known reader) bool { return known.Name == c.Name }); i >= 0 {
+			next = sample.readers[i]
+		}
+		next.TopicConsumer = c
+		list = append(list, next)
+	}
+	sample.readers = list
+	sample.omitted = len(consumers) - len(list)
+	r.topics[key] = sample
+	return slices.Clone(list)
+}
