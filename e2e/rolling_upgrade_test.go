@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -186,41 +185,6 @@ func wantSameSequenceNumbers(t *testing.T, d *Deployment, q *Queue, label string
 		}
 	}
 	wantEqual(t, "received sequence numbers", received, sent)
-}
-
-// TestStartBesideAnEarlyReleaseFails starts this version beside a gateway of release 0.7, which cannot read its data.
-// The new gateway must exit and name the old one, which keeps serving. Once that has stopped, the new one takes over.
-func TestStartBesideAnEarlyReleaseFails(t *testing.T) {
-	if cluster() != "" {
-		t.Skip("the test needs a topic server of its own")
-	}
-	early := releasedBinary(t, "cc37f734")
-	t.Parallel()
-	d := newGatewaysOf(t, early, 1)
-	q := d.Actions(t, jsonProtocol).Create(t, "kept.fifo")
-	q.Send("before", inGroup("g", "before"))
-
-	p, err := d.launchMember(binary, 1)
-	if err == nil { // It listens while it checks whether the old registration outlives its session.
-		defer p.kill()
-		select {
-		case <-p.exited:
-			err = p.err
-		case <-time.After(time.Minute):
-			t.Fatal("the gateway keeps running beside release 0.7")
-		}
-	}
-	const reason = `gateways of release 0.7 or earlier are still registered: "gateway-0"`
-	if log := strings.ReplaceAll(d.GatewayLog(), `\"`, `"`); !strings.Contains(fmt.Sprint(err), "exit status 1") || !strings.Contains(log, reason) {
-		t.Errorf("the start has failed with %v, want exit status 1 and the reason %s", err, reason)
-	}
-
-	// A recorded format level would stop the old gateway, and reject its restart.
-	q.Send("after", inGroup("g", "after"))
-	d.replaceMember(t, 0, early)
-	d.replaceMember(t, 0, binary)
-	kept := d.Actions(t, jsonProtocol).Create(t, "kept.fifo")
-	wantEqual(t, "messages of release 0.7", bodies(kept.Receive(10, 20)), []string{"before", "after"})
 }
 
 // newGatewaysOf starts a topic server, and gateways of the given binary. The topic server has no profile,

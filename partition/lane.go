@@ -17,7 +17,8 @@ import (
 const (
 	lowerHalf = iota
 	upperHalf
-	// defaultGroupLane writes the group codec.NoProducerGroup. See Lanes.run for why that group has a lane of its own.
+	// defaultGroupLane writes the group codec.NoProducerGroup. Stored data can have that group's messages in the other two
+	// lanes, whose sequence numbers could make YDB skip an unwritten one.
 	defaultGroupLane
 )
 

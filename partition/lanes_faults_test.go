@@ -123,8 +123,8 @@ func TestLanesFence(t *testing.T) {
 	})
 }
 
-// A gateway that routes the default group by Numbered.Key, as release 0.18 does, alternates with this one. The first
-// attempt cannot store message 2, and may store the others. The retry must then store it.
+// Release 0.18, which routed the default group by Numbered.Key, has left a write unfinished. Its
+// attempt could not store message 2, and may have stored the others. The retry must then store it.
 func TestDefaultGroupSurvivesRetryWithOtherRouting(t *testing.T) {
 	messages := func(defaultGroup, key, otherGroup string) []Numbered {
 		list := slices.Concat(inGroup(otherGroup, 1), inGroup(defaultGroup, 2), inGroup(otherGroup, 3))
@@ -133,23 +133,21 @@ func TestDefaultGroupSurvivesRetryWithOtherRouting(t *testing.T) {
 	}
 	for _, key := range []string{lowGroup, highGroup} {
 		for _, otherGroup := range []string{lowGroup, highGroup} {
-			testcheck.InBothOrders(t, []string{"", codec.NoProducerGroup}, func(t *testing.T, groups []string) {
-				withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
-					mend := r.control.Intercept(func(p topicd.Passing) topicd.Fault {
-						request, _ := p.Message.(*writeFromClient)
-						return topicd.Fault{Drop: slices.ContainsFunc(request.GetWriteRequest().GetMessages(), func(m *messageData) bool { return m.GetSeqNo() == 2 })}
-					})
-					ctx, cancel := context.WithTimeout(r.Context(), time.Second)
-					defer cancel()
-					if err := r.pool.Lanes(standard.Path, "p").Write(ctx, messages(groups[0], key, otherGroup)); !errors.Is(err, ErrUnavailable) {
-						r.Fatalf("the first attempt returned %v, want a timeout", err)
-					}
-					mend()
-
-					retry := asTried(messages(groups[1], key, otherGroup))
-					testcheck.Must(r, r.newPool(Options{}).Lanes(standard.Path, "p").Write(r.Context(), retry))
-					r.want(1, 2, 3)
+			withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+				mend := r.control.Intercept(func(p topicd.Passing) topicd.Fault {
+					request, _ := p.Message.(*writeFromClient)
+					return topicd.Fault{Drop: slices.ContainsFunc(request.GetWriteRequest().GetMessages(), func(m *messageData) bool { return m.GetSeqNo() == 2 })}
 				})
+				ctx, cancel := context.WithTimeout(r.Context(), time.Second)
+				defer cancel()
+				if err := r.pool.Lanes(standard.Path, "p").Write(ctx, messages("", key, otherGroup)); !errors.Is(err, ErrUnavailable) {
+					r.Fatalf("the first attempt returned %v, want a timeout", err)
+				}
+				mend()
+
+				retry := asTried(messages(codec.NoProducerGroup, key, otherGroup))
+				testcheck.Must(r, r.newPool(Options{}).Lanes(standard.Path, "p").Write(r.Context(), retry))
+				r.want(1, 2, 3)
 			})
 		}
 	}

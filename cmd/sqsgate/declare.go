@@ -110,9 +110,6 @@ func (p *gatewayProcess) admit(ctx context.Context) error {
 	if err := checkChange(p.cfg, p.catalog); err != nil {
 		return err
 	}
-	if err := p.membership.checkOthers(ctx, p.catalog.RecordedLevel()); err != nil {
-		return err
-	}
 	if err := p.markStore(ctx); err != nil {
 		return err
 	}

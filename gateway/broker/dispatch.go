@@ -33,7 +33,7 @@ type operation struct {
 	offsets      []forward.Offsets // for a purge, count or move; a purge or count fetches them if nil
 
 	// belowEnds makes opCounts ignore the messages at or beyond the end offsets in operation.offsets. opMove always
-	// ignores them, but must set it for an owner that runs release 0.19.
+	// ignores them.
 	belowEnds bool
 	// allPartitions makes opCounts fail if operation.offsets lacks one of the shard's partitions.
 	allPartitions bool

@@ -48,7 +48,7 @@ func (b *Broker) MoveBelow(ctx context.Context, source, destination, ends string
 		return 0, err
 	}
 
-	o := b.moveShards(ctx, q, &operation{kind: opMove, target: b.targetOf(destination), maxMessages: maxMessages, offsets: offsets, belowEnds: true})
+	o := b.moveShards(ctx, q, &operation{kind: opMove, target: b.targetOf(destination), maxMessages: maxMessages, offsets: offsets})
 	if o.err != nil {
 		return o.moved, fmt.Errorf("moving messages of %s: %w", source, o.err)
 	}

@@ -18,9 +18,9 @@ type Operation struct {
 	Relay       bool      `msg:"r,omitempty"` // the receiver must relay the operation to the queue owner
 	Repeated    bool      `msg:"d,omitempty"` // an earlier attempt may have taken effect
 	Wrote       []Written `msg:"w,omitempty"`
-	// Stamp lets the receiver reject an attempt that arrives after its own retry. Gateways of protocol 4 ignore it.
+	// Stamp lets the receiver reject an attempt that arrives after its own retry.
 	Stamp *Stamp `msg:"st,omitempty"`
-	// Restore is the ID of the last restore that the sender knows of, or 0. Gateways of release 0.18 omit and ignore it.
+	// Restore is the ID of the last restore that the sender knows of, or 0.
 	Restore *uint64 `msg:"re,omitempty"`
 
 	Max        int             `msg:"m,omitempty"`
@@ -40,8 +40,8 @@ type Operation struct {
 	// Offsets passes the partitions' offsets for a move, a purge or a message count, which saves the owner a call to YDB.
 	Offsets []Offsets `msg:"of,omitempty"`
 
-	// Below restricts a count to the messages below the end offsets in Offsets. A move always sets it, because a gateway
-	// of release 0.19 would otherwise ignore them. Whole says that Offsets has all partitions of the shard.
+	// Below restricts a count to the messages below the end offsets in Offsets. Whole says that Offsets has all
+	// partitions of the shard.
 	Below bool `msg:"be,omitempty"`
 	Whole bool `msg:"wh,omitempty"`
 
@@ -190,8 +190,7 @@ type Error struct {
 	Of   int    `msg:"o"`
 	Text string `msg:"t"`
 
-	// Class and Details are the result of broker.Classify. They are omitted if Of implies them. Gateways of release 0.19
-	// omit and ignore both.
+	// Class and Details are the result of broker.Classify. They are omitted if Of implies them.
 	Class   *uint8   `msg:"c,omitempty"`
 	Details []string `msg:"d,omitempty"`
 }

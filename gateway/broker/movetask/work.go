@@ -28,7 +28,6 @@ type worker struct {
 
 	moved     movedCount
 	cursor    string // where a replay continues after the last batch
-	endsKnown bool   // this worker has recorded the end offsets of its move task
 	lastError string // the error of the last batch
 	failures  int    // consecutive failed batches
 	reported  time.Time
@@ -208,16 +207,15 @@ func (w *worker) recordPlan(ctx context.Context) bool {
 	return ok
 }
 
-// recordEnds stores a move task's end offsets once, so that a gateway that takes over moves the same messages. It
-// does so even if the task's first record had them, because earlier releases read Cursor only from progress records.
+// recordEnds stores the end offsets of a move task that was started without them, so that a gateway that takes over
+// moves the same messages.
 // It returns false if ctx has ended, or the task has finished or has another owner.
 func (w *worker) recordEnds(ctx context.Context) bool {
 	moves, ok := w.rounds.(*moveRounds)
-	if !ok || w.endsKnown || moves.task.Cursor == "" {
+	if !ok || moves.task.Cursor == w.task.Cursor {
 		return true
 	}
 
-	w.endsKnown = true
 	w.task.Cursor = moves.task.Cursor
 	w.task.ToMove = moves.task.ToMove
 	_, ok = w.report(ctx, catalog.Progress{Status: catalog.TaskRunning, Moved: w.moved.confirmed, Cursor: w.task.Cursor, ToMove: w.task.ToMove})
