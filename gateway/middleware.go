@@ -1,14 +1,12 @@
 package gateway
 
 import (
-	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 	"runtime/debug"
 	"sync/atomic"
+	"uuid"
 
 	"sqsgate/gateway/request"
 	"sqsgate/gateway/wire"
@@ -92,25 +90,7 @@ func (s *Server) observe(next http.Handler) http.Handler {
 	})
 }
 
-// newRequestID returns a random UUID. It identifies a request in logs and need not be unpredictable.
-func newRequestID() string {
-	var b [16]byte
-	binary.LittleEndian.PutUint64(b[:8], rand.Uint64())
-	binary.LittleEndian.PutUint64(b[8:], rand.Uint64())
-	b[6] = b[6]&0x0f | 0x40 // version 4
-	b[8] = b[8]&0x3f | 0x80 // the variant of RFC 9562
-	var t [36]byte
-	hex.Encode(t[:8], b[:4])
-	hex.Encode(t[9:13], b[4:6])
-	hex.Encode(t[14:18], b[6:8])
-	hex.Encode(t[19:23], b[8:10])
-	hex.Encode(t[24:], b[10:])
-	t[8] = '-'
-	t[13] = '-'
-	t[18] = '-'
-	t[23] = '-'
-	return string(t[:])
-}
+func newRequestID() string { return uuid.NewV4().String() }
 
 // recoverPanics turns a panic into an InternalFailure.
 func (s *Server) recoverPanics(next http.Handler) http.Handler {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"maps"
@@ -38,24 +39,19 @@ func (s *source) decode(raw json.RawMessage) error {
 		return s.check()
 	}
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return fmt.Errorf("%.100s cannot be a JSON %s", cmp.Or(mistypedMember(raw, wrong), "it"), wrong.Value)
+		return fmt.Errorf("%.100s cannot be a JSON %s", cmp.Or(mistypedMember(raw), "it"), wrong.Value)
 	}
 	return fmt.Errorf("%.100s", strings.TrimPrefix(err.Error(), "json: "))
 }
 
 // mistypedMember returns the member of a statement that has caused an error, or "" if the statement is no object. The
-// error's own path begins below that member if it comes from an UnmarshalJSON method.
-func mistypedMember(raw json.RawMessage, cause *json.UnmarshalTypeError) string {
-	var members map[string]json.RawMessage
-	if json.Unmarshal(raw, &members) != nil {
-		return ""
-	}
-
-	for _, name := range slices.Sorted(maps.Keys(members)) {
-		alone, _ := json.Marshal(map[string]json.RawMessage{name: members[name]}) // It has just been parsed.
-		err := json.Unmarshal(alone, new(source))
-		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Value == cause.Value {
-			return name
+// path in an error of encoding/json begins below that member if it comes from an UnmarshalJSON method. Version 2 serves
+// only for this text, because it stops at an error, which would lose the Effect of an invalid statement.
+func mistypedMember(raw json.RawMessage) string {
+	err := jsonv2.Unmarshal(raw, new(source), json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false))
+	if wrong, ok := errors.AsType[*jsonv2.SemanticError](err); ok {
+		for member := range wrong.JSONPointer.Tokens() {
+			return member
 		}
 	}
 	return ""

@@ -15,12 +15,9 @@ func Sleep(d time.Duration) {
 	time.Sleep(d) //nolint:forbidigo // virtual time
 }
 
-// Elapse calls Sleep, and then waits until the bubble's other goroutines have done all that is due. Only one goroutine
+// Elapse sleeps, and then waits until the bubble's other goroutines have done all that is due. Only one goroutine
 // of a bubble may wait in that way, so the goroutines that a test starts call Sleep.
-func Elapse(d time.Duration) {
-	Sleep(d)
-	synctest.Wait()
-}
+func Elapse(d time.Duration) { synctest.Sleep(d) }
 
 // InBubble reports whether the caller's clock is virtual. Only the real clock has a monotonic reading, which Round strips.
 func InBubble() bool {
