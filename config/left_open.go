@@ -16,11 +16,12 @@ func (r *Resolver) RejectLeftOpen(ctx *kong.Context, auth Auth) error {
 	return r.rejectDisabledKeys(auth)
 }
 
-// rejectNearMiss rejects an unknown variable that resembles a protective setting of the command.
+// rejectNearMiss rejects an unknown variable that resembles a protective setting of the command, unless its author
+// has the protection anyway or does not want it.
 func (r *Resolver) rejectNearMiss(ctx *kong.Context, auth Auth) error {
 	var protective []string
 	for _, s := range new(Config).settings() {
-		if isProtective(s.name) && hasFlag(ctx, s.name) {
+		if isProtective(s.name) && hasFlag(ctx, s.name) && (s.name != "config" || !hasConfigFile(ctx)) {
 			protective = append(protective, s.name)
 		}
 	}
@@ -30,6 +31,9 @@ func (r *Resolver) rejectNearMiss(ctx *kong.Context, auth Auth) error {
 		unknown = append(unknown, "SQSGATE_KEY_FILE")
 	}
 	i := slices.IndexFunc(unknown, func(name string) bool {
+		if declines(name, r.env[name]) {
+			return false
+		}
 		return slices.ContainsFunc(protective, func(flag string) bool { return resembles(withoutValue(name), flag) })
 	})
 	if i < 0 {
@@ -41,6 +45,18 @@ func (r *Resolver) rejectNearMiss(ctx *kong.Context, auth Auth) error {
 		return &Error{Key: "auth-keys-file", Value: auth.KeysFile, Err: err}
 	}
 	return invalid("", "", "unknown environment variable %s: correct or unset it, because it resembles a setting that protects the server", describeUnknown(unknown[i]))
+}
+
+func hasConfigFile(ctx *kong.Context) bool {
+	return slices.ContainsFunc(ctx.Flags(), func(flag *kong.Flag) bool { return flag.Name == "config" && ctx.FlagValue(flag) != "" })
+}
+
+// declines reports whether a variable clearly turns a protection off, as SQSGATE_USE_SSL=false does. With any other word
+// in its name, as in SQSGATE_SKIP_AUTH=false, the value may ask for the protection.
+func declines(name, value string) bool {
+	const word = `USE|ENABLED?|REQUIRED?|MODE|SQS|ADMIN|PEER|M?TLS|SSL|AUTH(ENTICATION)?|AUDIT|LOG|(CONSOLE_)?READ_?ONLY`
+	isOff := matches(`(?i)^(false|0|no|off|none|disabled)$`, strings.TrimSpace(value))
+	return isOff && matches(`(?i)^SQSGATE(_(`+word+`))+$`, name)
 }
 
 // isProtective reports whether the server is more open, or records less, if a setting is missing. The file of --config
@@ -67,7 +83,7 @@ func resembles(name, flag string) bool {
 
 // paraphrases reports whether words in upper case, separated by spaces, are another way to name a flag or its group.
 func paraphrases(words, flag string) bool {
-	if matches(`^(YDB|OTLP|OTEL)\b`, words) { // These concern the server's own connections to others.
+	if matches(`^(YDB|OTLP|OTEL|QUEUE)\b`, words) { // These concern the server's own connections to others, or name a queue.
 		return false
 	}
 

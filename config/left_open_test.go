@@ -31,7 +31,7 @@ func TestOnlyNearMissesOfProtectiveSettingsStopTheStart(t *testing.T) {
 			ADMIN_AUTH_TOKEN ADMIN_PASSWORD SQS_CLIENT_CA ADMIN_CLIENT_CA SQS_SSL_CERT AUTHENTICATION_MODE AUDIT_FILE KEY_FILE
 			config CONFG CONFIG_PATH KEYS PEER_PASSWORD TOPIC_PASSWORD CONSOLE_DISABLED`,
 		false: `LOGLEVEL AUTHOR PORT USER MODE KEY YDB_URL YDB_TLS YDB_TOKN LISTN DATADIR CONSUMERS TOPICD_PROFIL
-			CONFIG_HASH CONFIG_CHECKSUM CONFIGMAP_NAME CONFIG_ID CONFIGURED AUDIT_QUEUE_URL ADMIN_URL CONSOLE_URL SECRET_KEY YDB_AUTH
+			CONFIG_HASH CONFIG_CHECKSUM CONFIGMAP_NAME CONFIG_ID CONFIGURED AUDIT_QUEUE_URL ADMIN_URL CONSOLE_URL SECRET_KEY YDB_AUTH QUEUE_AUTH_EVENTS
 			SERVICE_HOST CONFIG_SERVICE_HOST AUTH_SERVICE_PORT_HTTP TLS_PORT_443_TCP_ADDR`,
 	} {
 		for name := range strings.FieldsSeq(names) {
@@ -40,6 +40,33 @@ func TestOnlyNearMissesOfProtectiveSettingsStopTheStart(t *testing.T) {
 			if text := fmt.Sprint(err); strings.Contains(text, "SQSGATE_"+name) != stops || strings.Contains(text, "hush") {
 				t.Errorf("SQSGATE_%s: got %v, want an error: %t", name, err, stops)
 			}
+		}
+	}
+}
+
+func TestNearMissStopsTheStartOnlyIfItsProtectionIsWantedAndMissing(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "sqsgate.yaml")
+	testcheck.Must(t, os.WriteFile(file, []byte("region: eu-west-1"), 0o600))
+	for _, c := range []struct {
+		variable string
+		args     []string
+		stops    bool
+	}{
+		{"USE_SSL=false", nil, false},
+		{"AUTH_ENABLED=0", nil, false},
+		{"TLS=Off", nil, false},
+		{"USE_SSL=true", nil, true},
+		{"AUTH_DISABLED=false", nil, true},
+		{"TLS_INSECURE=no", nil, true},
+		{"CONSOLE_ENABLED=false", nil, true},
+		{"CONFIG_FILE=other.yaml", nil, true},
+		{"CONFIG_FILE=other.yaml", []string{"--config", file}, false},
+		{"USE_SSL=true", []string{"--config", file}, true},
+	} {
+		var command Config
+		if err := leftOpen(t, &command, &command.Auth, c.args, []string{"SQSGATE_" + c.variable}); (err != nil) != c.stops {
+			t.Errorf("%s with %v: got %v, want an error: %t", c.variable, c.args, err, c.stops)
 		}
 	}
 }
