@@ -32,10 +32,10 @@ jobs:
     env:
       TAG: ${{ matrix.ydb }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
           go-version: 1.27.x
           check-latest: true
@@ -69,7 +69,7 @@ jobs:
           docker logs --tail 20000 "$CONTAINER" >bin/cluster-logs/ydb.txt 2>&1 || true
           test -s bin/cluster-report.txt || echo "The test did not start. The job's log shows why." >bin/cluster-report.txt
           { echo '```'; cat bin/cluster-report.txt; echo '```'; } | tee -a "$GITHUB_STEP_SUMMARY"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: cluster-report-${{ matrix.ydb }}

@@ -36,11 +36,11 @@ jobs:
           - gocloud-suite
           - vulncheck
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
           fetch-depth: 0 # e2e takes earlier releases from the history
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
           go-version: 1.27.x
           check-latest: true
@@ -52,19 +52,19 @@ jobs:
       - run: ${{ startsWith(matrix.target, 'e2e') && '.github/with-net-admin' || '' }} make ${{ matrix.target }} BUILDFLAGS=-trimpath PGO=cmd/sqsgate/bench.pgo
       - name: Keep the input that failed a fuzz test
         if: failure() && startsWith(matrix.target, 'fuzz')
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: fuzz-inputs
           path: "**/testdata/fuzz/"
       - name: Keep the output of failed repetitions
         if: failure() && matrix.target == 'test-repeat'
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: repetitions
           path: bin/repeat/
       - name: Keep the histories of failed simulations
         if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: histories-${{ strategy.job-index }}
           path: bin/histories/
@@ -79,10 +79,10 @@ jobs:
       matrix:
         runner: [macos-15, ubuntu-24.04-arm]
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
           go-version: 1.27.x
           check-latest: true
@@ -97,10 +97,10 @@ jobs:
       matrix:
         scale: [1, 10]
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
           go-version: 1.27.x
           check-latest: true

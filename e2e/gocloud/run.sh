@@ -2,7 +2,7 @@
 # Runs the pubsub conformance tests of gocloud.dev, through its SQS driver, against `sqsgate serve`.
 # conformance_test.go.txt replaces the driver's own tests, which need AWS.
 . "$(dirname "${BASH_SOURCE[0]}")/../suite.sh"
-module=gocloud.dev@v0.49.0
+module=gocloud.dev@v0.51.0
 
 test=$build/$module.test
 if [ ! -x "$test" ] || [ "$here/conformance_test.go.txt" -nt "$test" ]; then
