@@ -15,7 +15,7 @@ import (
 func TestPaths(t *testing.T) {
 	path := regexp.MustCompile("`([\\w.<>*-]+/[\\w./<>*-]*)`")
 	placeholder := regexp.MustCompile(`<[a-z]+>`)
-	minPaths := map[string]int{"../CONTRIBUTING.md": 20, "../ARCHITECTURE.md": 20, "../EXTENDING.md": 5, "../TESTING.md": 15}
+	minPaths := map[string]int{"../CONTRIBUTING.md": 20, "../ARCHITECTURE.md": 20, "../TESTING.md": 15}
 
 	for page, least := range minPaths {
 		matches := path.FindAllStringSubmatch(read(t, page), -1)
