@@ -37,6 +37,25 @@ tests:
               summary: "The oldest message in orders.fifo is 40m 1s old. Check its consumers."
               runbook: docs/troubleshooting.md#daily-incidents
 
+  - name: a Topic API reader fires at a quarter of its retention until it catches up, also through a failed scrape
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_reader_oldest_message_age_seconds{topic="/local/orders",consumer="analytics"}', values: 0+60x10 stale 720 0x5}
+      - {series: 'sqsgate_reader_retention_seconds{topic="/local/orders",consumer="analytics"}', values: 2400x10 stale 2400x6}
+      - {series: 'sqsgate_reader_oldest_message_age_seconds{topic="/local/orders",consumer="prompt"}', values: 5x18}
+      - {series: 'sqsgate_reader_retention_seconds{topic="/local/orders",consumer="prompt"}', values: 2400x18}
+      - {series: 'sqsgate_reader_oldest_message_age_seconds{topic="/local/orders",consumer="important"}', values: 900000x18}
+    alert_rule_test:
+      - {alertname: SqsgateReaderBehind, eval_time: 9m, exp_alerts: []}
+      - alertname: SqsgateReaderBehind
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, topic: /local/orders, consumer: analytics}
+            exp_annotations:
+              summary: "The oldest message that the consumer analytics of /local/orders has not committed has used 25% of the time for which the topic keeps it. Check the application that reads with this consumer."
+              runbook: docs/monitoring.md#topic-api-readers
+      - {alertname: SqsgateReaderBehind, eval_time: 14m, exp_alerts: []}
+
   - name: a backlog fires at 80% of its retention period until that is raised, also in a dead-letter queue
     interval: 1m
     input_series:
