@@ -68,9 +68,9 @@ func (g *Guard) decideCached(c *Request, d *demand, covered coverage) (verdict, 
 	return v, nil
 }
 
-// entryFor returns the queue or SNS topic of a demand. It does not catch up with the catalog if the action does.
+// entryFor returns the queue or SNS topic of a demand. For a provisional authorization, it does not catch up with the catalog.
 func (g *Guard) entryFor(c *Request, d *demand) (catalog.Queue, error) {
-	if d.onTopic() || c.unseen == "" || d.name != c.unseen {
+	if d.onTopic() || c.provisionalQueue == "" || d.name != c.provisionalQueue {
 		return g.entryOf(d.action, d.name)
 	}
 

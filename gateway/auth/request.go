@@ -23,7 +23,8 @@ type Request struct {
 
 	SNS bool // the request is for SNS
 
-	unseen string // the queue for which the action itself catches up with the catalog; see unseen.go
+	// provisionalQueue is the queue for which the request has only a provisional authorization, or "". See provisional.go.
+	provisionalQueue string
 }
 
 var errNobody = api.Errorf(api.AccessDenied, "The request has no principal.")

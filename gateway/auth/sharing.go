@@ -203,7 +203,7 @@ const (
 // MayAddQueue checks the permissions that creating a queue needs in addition to CreateQueue. The gateway must have caught
 // up with the catalog, because it also completes the check of Create.
 func (g *Guard) MayAddQueue(c *Request, name string, attributes map[string]string, topic TopicState) error {
-	if err := g.authorizeUnseen(c); err != nil {
+	if err := g.confirmProvisional(c); err != nil {
 		return err
 	}
 	if topic == ExistingTopic {
