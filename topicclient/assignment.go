@@ -28,6 +28,7 @@ type assignment struct {
 	inSDK    []int     // the sizes of the received messages that the SDK still holds
 	queue    []fetched // the unfinished messages
 	bytes    int       // the sum of the sizes in queue
+	progress int64     // the memory of all finished messages
 	toCommit []fetched // finished messages whose commit is not sent yet
 	// claimed is the number of messages at the start of queue that the application is working on.
 	claimed int
@@ -58,8 +59,9 @@ type fetched struct {
 
 // chunk is the messages of one read from the SDK. They can be committed in one call.
 type chunk struct {
-	batch   *topicreader.Batch
-	arrived time.Time
+	batch    *topicreader.Batch
+	arrived  time.Time
+	progress int64 // that of the assignment at the arrival
 }
 
 // decoded is the result of [Consumer.Decode].
@@ -148,6 +150,7 @@ func (a *assignment) finish(count int) {
 	done := a.queue[:count]
 	for _, e := range done {
 		a.bytes -= e.size
+		a.progress += int64(e.size) + fetchedOverhead
 	}
 	a.finished = done[count-1].stored.Offset + 1
 	a.toCommit = append(a.toCommit, done...)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 
@@ -17,6 +18,7 @@ import (
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/topicclient"
+	"sqsgate/topicclient/metrics"
 	"sqsgate/topicd"
 )
 
@@ -112,6 +114,13 @@ func TestBatchIsCommittedOnlyWhenTheLoopContinues(t *testing.T) {
 		}
 		if s := r.Stats(); s.Handled != 2 || s.Lag < 2*time.Second || s.BufferedBytes == 0 {
 			t.Errorf("got the statistics %+v", s)
+		}
+		registry := prometheus.NewPedanticRegistry()
+		testcheck.Must(t, registry.Register(metrics.NewReaderCollector(r)))
+		for name, want := range map[string]float64{"messages_total": 2, "handled_bytes_total": 2, "partitions": 1, "buffered_bytes": 3 * 701, "lag_seconds": r.Stats().Lag.Seconds()} {
+			if got := testcheck.MetricSum(t, registry, "sqsgate_topicclient_reader_"+name); got != want {
+				t.Errorf("the metric %s is %v, want %v", name, got, want)
+			}
 		}
 		e.close(r)
 		e.wantUnread(topicclient.ReaderOptions{}, "c", "d", "e")

@@ -118,6 +118,26 @@ func TestSlowPartitionDoesNotStarveTheOthers(t *testing.T) {
 	})
 }
 
+// Discarding messages would gain nothing here, because the other partitions are empty, or have only old messages.
+func TestSlowPartitionBesideIdleOnesIsNotReadAgainAndAgain(t *testing.T) {
+	t.Parallel()
+	for old, want := range []int64{0, 1} {
+		runEvents(t, topicd.Options{}, 2, func(t *testing.T, e events) {
+			e.write(1, slices.Repeat([]string{"old"}, old)...)
+			testcheck.Elapse(time.Minute)
+			r := e.open(topicclient.ReaderOptions{BufferBytes: 200_000, StartAt: time.Now()})
+			var done tally
+			e.consume(r, topicclient.ConsumeOptions{Handler: slowHandler(&done, time.Second), Batch: topicclient.BatchOptions{MaxMessages: 1}})
+			e.fill(1, 200, 4000)
+			testcheck.Elapse(210 * time.Second)
+			done.wantEachOnce(t, 200)
+			if got := r.Stats().Reconnects; got != want {
+				t.Errorf("with %d old messages, got %d reconnects, want %d", old, got, want)
+			}
+		})
+	}
+}
+
 func TestConsumeStopsAtAnUndecodableMessageUnlessItIsSkipped(t *testing.T) {
 	t.Parallel()
 	runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {

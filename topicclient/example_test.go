@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"os"
 
 	"github.com/ydb-platform/ydb-go-sdk/v3"
 
@@ -62,7 +63,7 @@ func ExampleWriter_WriteAsync() {
 // exampleTopic starts a topic server with one topic, and connects to it.
 func exampleTopic(topic string) (db *ydb.Driver, done func()) {
 	ctx := context.Background()
-	server, err := testserver.Open(topicd.Options{})
+	server, err := testserver.Open(topicd.Options{Profile: topicd.Profile(os.Getenv(exampleProfileVariable))})
 	check(err)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	check(err)

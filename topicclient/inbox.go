@@ -9,11 +9,9 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicreader"
 )
 
-// shedAfter is how long a partition's first message must have waited before the partition loses its part of a full buffer.
-const shedAfter = 5 * time.Second
-
 // inbox is the state of a Reader: its partitions, and their unfinished messages. This file has the buffer's limit,
-// inbox_events.go what the server changes, and inbox_claims.go what the application changes.
+// inbox_events.go what the server changes, inbox_claims.go what the application changes, and inbox_shed.go the sharing
+// of a full buffer.
 type inbox struct {
 	limit int64 // ReaderOptions.BufferBytes
 
@@ -34,7 +32,9 @@ type inbox struct {
 	// restarting means that the session is replaced as soon as the claimed messages are finished and committed.
 	restarting bool
 	// gapEnds has the ends of the partitions that the next session commits without reading; see endsWithGap.
-	gapEnds  map[int64]int64
+	gapEnds map[int64]int64
+	// silentAt has the offsets from which partitions delivered nothing in the last session that was replaced; see hasUnread.
+	silentAt map[int64]int64
 	sessions int64         // that the server has accepted
 	err      error         // why the Reader has ended
 	changed  chan struct{} // closed by notify; nil if nobody waits
@@ -124,6 +124,7 @@ func (in *inbox) add(batch *topicreader.Batch) {
 	if a == nil {
 		return
 	}
+	c.progress = a.progress
 	sizes := make([]int, len(batch.Messages))
 	a.inSDK = a.inSDK[copy(sizes, a.inSDK):]
 
@@ -141,47 +142,6 @@ func (in *inbox) add(batch *topicreader.Batch) {
 		}
 	})
 	in.notify()
-}
-
-// shed makes room in a full buffer for the partitions whose handlers have nothing to do, and returns the partitions
-// that lose messages for that. The server has one flow control for all partitions, so the only way past the messages of
-// a partition that is held up is to discard them, and to read them again later.
-func (in *inbox) shed() (partitions []int64) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	if in.memory < in.limit || len(in.busy) >= in.concurrency {
-		return nil
-	}
-
-	var open int64
-	var idle, starved, failing bool
-	for _, a := range in.assigned {
-		if a.complete() || a.stopping {
-			continue
-		}
-		open++
-		failing = failing || a.failures > 0
-		if len(a.queue) == 0 && !a.ended() && !a.truncated && !a.blocked() {
-			idle = true
-			starved = starved || a.received < a.endAtStart || len(a.inSDK) > 0
-		}
-	}
-	for _, a := range in.assigned {
-		if len(a.queue) == 0 || time.Since(a.queue[0].chunk.arrived) < shedAfter {
-			continue
-		}
-		// An idle partition may just have no messages. Only a failure, which can last, is worth finding that out.
-		heldUp := failing && (a.failures > 0 || a.blocked())
-		if starved || (idle && heldUp) {
-			before := len(a.queue)
-			in.resize(a, func() { a.truncate(in.limit / 2 / max(1, open)) })
-			if len(a.queue) < before {
-				partitions = append(partitions, a.partition)
-			}
-		}
-	}
-	in.notify()
-	return partitions
 }
 
 // find returns the first assignment that matches, or nil. The mutex is held.

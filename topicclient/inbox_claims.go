@@ -133,9 +133,3 @@ func (in *inbox) settle(claims []claim, result outcome) {
 	}
 	in.notify()
 }
-
-func (in *inbox) setConcurrency(n int) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	in.concurrency = n
-}

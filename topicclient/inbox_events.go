@@ -83,6 +83,10 @@ func (in *inbox) noteStop(stop *Ydb_Topic.StreamReadMessage_StopPartitionSession
 	if a == nil {
 		return
 	}
+	if !stop.GetGraceful() {
+		in.drop(a)
+		return
+	}
 	a.stopping = true
 	in.resize(a, func() { a.truncate(0) })
 }
@@ -122,7 +126,7 @@ func (in *inbox) noteConfirmed(ctx context.Context, id int64) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	a := in.byID(id)
-	if a == nil || a.ctx != nil {
+	if a == nil || ctx.Err() != nil { // An earlier session can have the same ID.
 		return
 	}
 	a.ctx = ctx

@@ -56,11 +56,10 @@ func (r *Reader) startSession() (*topicreader.Reader, error) {
 func (r *Reader) run(ctx context.Context, session *topicreader.Reader) error {
 	for attempt := 0; ; attempt++ {
 		err := r.serve(ctx, session)
-		accepted := r.inbox.noteSessionEnd()
 
 		pause := restartPause
 		if err != nil {
-			if accepted || attempt >= rejectedStarts || !ydb.IsOperationError(err, Ydb.StatusIds_BAD_REQUEST) {
+			if r.inbox.wasAccepted() || attempt >= rejectedStarts || !ydb.IsOperationError(err, Ydb.StatusIds_BAD_REQUEST) {
 				return err
 			}
 			pause = retry.Delay(attempt)
@@ -85,6 +84,7 @@ func (r *Reader) serve(ctx context.Context, session *topicreader.Reader) error {
 	defer func() {
 		stop(nil)
 		<-pumped
+		r.inbox.noteSessionEnd()
 		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), topicapi.ResponseTimeout)
 		defer cancel()
 		_ = session.Close(closing) // The session ends in any case, and Reader.Close reports the missing commits.
@@ -191,11 +191,23 @@ func (in *inbox) checkSession() (restart bool, wait time.Duration) {
 	return in.restarting && settled, wait
 }
 
-// noteSessionEnd reports whether the server has ever accepted a session.
-func (in *inbox) noteSessionEnd() (accepted bool) {
+// noteSessionEnd forgets a session that is about to be closed.
+func (in *inbox) noteSessionEnd() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
+	in.silentAt = map[int64]int64{}
+	for _, a := range in.assigned {
+		if a.progress == 0 && a.received == a.committed {
+			in.silentAt[a.partition] = a.received
+		}
+	}
 	in.dropAll()
+}
+
+// wasAccepted reports whether the server has ever accepted a session.
+func (in *inbox) wasAccepted() bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
 	return in.sessions > 0
 }
 
