@@ -13,7 +13,8 @@ import (
 	"sqsgate/internal/testing/testcheck"
 )
 
-// TestPipelineWalkThrough follows docs/pipeline.md, up to the reader's own service. Only the addresses differ from the page.
+// TestPipelineWalkThrough follows docs/pipeline.md, up to the reader's own service. Only the addresses and the
+// server's profile differ from the page.
 func TestPipelineWalkThrough(t *testing.T) {
 	t.Parallel()
 	boto3 := realClients[slices.IndexFunc(realClients, func(c realClient) bool { return c.name == "boto3" })]
@@ -24,6 +25,15 @@ func TestPipelineWalkThrough(t *testing.T) {
 		t.Fatalf("building the example: %v\n%s", err, out)
 	}
 
+	for _, profile := range []string{"", "cloud", "25.1", "26.1"} {
+		t.Run("profile="+profile, func(t *testing.T) {
+			t.Parallel()
+			followPipelinePage(t, profile)
+		})
+	}
+}
+
+func followPipelinePage(t *testing.T, profile string) {
 	user := newTerminal(t, "false") // The page needs no AWS CLI.
 	user.install("python3", debianPython)
 	examples, err := filepath.Abs("../examples")
@@ -52,7 +62,7 @@ func TestPipelineWalkThrough(t *testing.T) {
 			worker = block.text
 			saveWorker()
 		case strings.Contains(block.text, "sqsgate serve"):
-			user.serve("env " + strings.TrimSpace(block.text))
+			user.serve("env " + strings.TrimSpace(block.text) + " --topicd-profile=" + profile)
 			saveWorker() // The server has a new port.
 		case block.isSetup():
 			export, commands, _ := strings.Cut(block.text, "\n")

@@ -59,6 +59,10 @@ func printMessages(ctx context.Context, reader *topicclient.Reader, count int) e
 		if errors.Is(err, context.Canceled) {
 			break
 		}
+		if errors.Is(err, topicclient.ErrUndecodable) {
+			fmt.Fprintln(os.Stderr, "reader: skipping a message:", err)
+			continue
+		}
 		if err != nil {
 			return err
 		}
