@@ -31,21 +31,24 @@ type TopicWriters struct {
 	// Quota is the bytes per second that all partitions accept together, or 0 if the server enforces no quota.
 	Quota int `json:"quota_bytes_per_second,omitempty"`
 
-	Library []WriterRun `json:"topicclient_runs"`
-	SDK     []WriterRun `json:"sdk_runs"`
+	Library []TopicRun `json:"topicclient_runs"`
+	SDK     []TopicRun `json:"sdk_runs"`
 }
 
 // Name identifies the workload, such as acked-5ms-100B-raw-64x1.
 func (w *TopicWriters) Name() string {
-	size := fmt.Sprintf("%dB", w.BodyBytes)
-	if w.BodyBytes >= 1<<10 {
-		size = fmt.Sprintf("%dKiB", w.BodyBytes>>10)
-	}
-	name := fmt.Sprintf("%s-%dms-%s-%s-%dx%d", w.Mode, w.LatencyMS, size, w.Codec, w.Callers, w.PerCall)
+	name := fmt.Sprintf("%s-%dms-%s-%s-%dx%d", w.Mode, w.LatencyMS, bodySize(w.BodyBytes), w.Codec, w.Callers, w.PerCall)
 	if w.Quota > 0 {
 		name += "-quota"
 	}
 	return name
+}
+
+func bodySize(bytes int) string {
+	if bytes >= 1<<10 {
+		return fmt.Sprintf("%dKiB", bytes>>10)
+	}
+	return fmt.Sprintf("%dB", bytes)
 }
 
 func (w *TopicWriters) target() string {
@@ -58,10 +61,10 @@ func (w *TopicWriters) target() string {
 	return "ratio 1"
 }
 
-// WriterRun is one run of a Topic API writer.
-type WriterRun struct {
+// TopicRun is one run of a Topic API writer or reader.
+type TopicRun struct {
 	PerSecond float64 `json:"messages_per_second"`
-	// ClientMicros is the CPU time of the writer's process for each message, or 0 if it is unknown.
+	// ClientMicros is the CPU time of the client's process for each message, or 0 if it is unknown.
 	ClientMicros float64 `json:"client_us_per_message"`
 }
 
@@ -71,7 +74,7 @@ func (b *Bench) topicWriters() string {
 		return ""
 	}
 
-	rate := func(r WriterRun) float64 { return r.PerSecond }
+	rate := func(r TopicRun) float64 { return r.PerSecond }
 	t := new(strings.Builder)
 	fmt.Fprintln(t, "\nTopic API writers (callers x messages per call)\ttopicclient messages/s\tSDK messages/s\tratio\ttarget\ttopicclient us/message\tSDK us/message\t")
 	for _, w := range b.TopicWriters {

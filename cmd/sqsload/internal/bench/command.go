@@ -27,10 +27,10 @@ type Command struct {
 	Warmup   time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before each measurement."`
 	Repeat   int           `group:"load" default:"3" help:"Number of runs of each benchmark. The tables show the median run."`
 	Messages int           `group:"load" default:"1000000" help:"Backlog size for the memory benchmark, which follows the send and cycle benchmarks; 0 skips it."`
-	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle, cycle-batch, ydb (those four with a separate topic server), single, round-trips, distance, sns, sns-filters, shards, decoded, topic-writer, quota, backlogs. topic-writer/PREFIX, quota/PREFIX and backlogs/PREFIX select the workloads whose names begin with PREFIX."`
+	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle, cycle-batch, ydb (those four with a separate topic server), single, round-trips, distance, sns, sns-filters, shards, decoded, topic-writer, topic-reader, quota, backlogs. topic-writer/PREFIX, topic-reader/PREFIX, quota/PREFIX and backlogs/PREFIX select the workloads whose names begin with PREFIX."`
 	Profiles string        `group:"output" type:"path" placeholder:"DIR" help:"Write the server's CPU and heap profiles to this directory. They come from an extra run that does not count."`
 
-	BacklogScale float64 `group:"load" default:"1" help:"Factor for the sizes of the backlogs in the benchmarks backlogs and decoded, from 0.01 to 100."`
+	BacklogScale float64 `group:"load" default:"1" help:"Factor for the sizes of the backlogs in the benchmarks backlogs, decoded and topic-reader, from 0.01 to 100."`
 }
 
 // Help returns the details and examples for --help.
@@ -86,6 +86,7 @@ func (c *Command) benchmarks() (all []benchmark) {
 		benchmark{"shards", c.shards},
 		benchmark{"decoded", c.decoded},
 		benchmark{"topic-writer", c.topicWriters},
+		benchmark{"topic-reader", c.topicReaders},
 		benchmark{"quota", c.quota},
 		benchmark{"backlogs", c.backlogs},
 	)
@@ -108,6 +109,12 @@ func (c *Command) checkOnly() error {
 		}
 		if strings.HasPrefix(only, writersPrefix) {
 			if err := c.checkWritersSelection(only); err != nil {
+				return err
+			}
+			continue
+		}
+		if strings.HasPrefix(only, readersPrefix) {
+			if err := checkReadersSelection(only); err != nil {
 				return err
 			}
 			continue

@@ -9,9 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/pprof"
-	"slices"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -38,7 +36,7 @@ const (
 type writerKind struct {
 	name string
 	open func(c *topic.Connection, ctx context.Context, queue, codec string) (load.TopicWriter, error)
-	runs *[]report.WriterRun
+	runs *[]report.TopicRun
 }
 
 func writerKinds(row *report.TopicWriters) []writerKind {
@@ -56,27 +54,19 @@ func writerKinds(row *report.TopicWriters) []writerKind {
 	return []writerKind{library, sdk}
 }
 
-func selectsWriters(only string, row *report.TopicWriters) bool {
-	name := writersPrefix + row.Name()
-	return only+"/" == writersPrefix || (strings.HasPrefix(only, writersPrefix) && strings.HasPrefix(name, only))
-}
-
 // checkWritersSelection rejects a value of --only that selects no workload.
 func (c *Command) checkWritersSelection(only string) error {
 	var names []string
 	for _, row := range c.writerWorkloads() {
-		if selectsWriters(only, &row) {
-			return nil
-		}
-		names = append(names, writersPrefix+row.Name())
+		names = append(names, row.Name())
 	}
-	return cli.Usage(fmt.Errorf("--only: %q selects no workload; want %s", only, strings.Join(names, ", ")))
+	return checkWorkloadSelection(only, writersPrefix, names)
 }
 
 // topicWriters compares the writer of package topicclient with the SDK's writers.
 func (c *Command) topicWriters(ctx context.Context, _ *cli.Streams, b *report.Bench) error {
 	for _, row := range c.writerWorkloads() {
-		if len(c.Only) > 0 && !slices.ContainsFunc(c.Only, func(only string) bool { return selectsWriters(only, &row) }) {
+		if !c.wantsRow(writersPrefix, row.Name()) {
 			continue
 		}
 		if err := c.compareWriters(ctx, &row); err != nil {
@@ -141,24 +131,32 @@ func (c *Command) profileWriters(ctx context.Context, row *report.TopicWriters) 
 		return nil
 	}
 	for _, kind := range writerKinds(row) {
-		name := fmt.Sprintf("%s-%s.cpu.pprof", kind.name, row.Name())
-		file, err := os.Create(filepath.Join(c.Profiles, name))
-		if err != nil {
+		err := c.profileClient(kind.name+"-"+row.Name(), func() error {
+			_, err := c.measureWriter(ctx, row, kind)
 			return err
-		}
-		if err = pprof.StartCPUProfile(file); err == nil {
-			_, err = c.measureWriter(ctx, row, kind)
-			pprof.StopCPUProfile()
-		}
-		if err := errors.Join(err, file.Close()); err != nil {
+		})
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// profileClient takes this process's CPU profile during a run.
+func (c *Command) profileClient(name string, run func() error) error {
+	file, err := os.Create(filepath.Join(c.Profiles, name+".cpu.pprof"))
+	if err != nil {
+		return err
+	}
+	if err = pprof.StartCPUProfile(file); err == nil {
+		err = run()
+		pprof.StopCPUProfile()
+	}
+	return errors.Join(err, file.Close())
+}
+
 // measureWriter runs one writer on a new server.
-func (c *Command) measureWriter(ctx context.Context, row *report.TopicWriters, kind writerKind) (run report.WriterRun, err error) {
+func (c *Command) measureWriter(ctx context.Context, row *report.TopicWriters, kind writerKind) (run report.TopicRun, err error) {
 	quota, warmup := cli.QuotaOff, c.Warmup/4
 	if row.Quota > 0 {
 		quota = quotaEnforced
@@ -190,7 +188,10 @@ func createWriterQueue(server *process.Server, mode report.WriterMode) error {
 	if mode == report.WriterKeyed {
 		partitions = writerPartitions
 	}
+	return createEventQueue(server, partitions)
+}
 
+func createEventQueue(server *process.Server, partitions int) error {
 	endpoint, err := sqs.ParseEndpoint(server.Endpoint(), false)
 	if err != nil {
 		return err
@@ -206,7 +207,7 @@ func createWriterQueue(server *process.Server, mode report.WriterMode) error {
 }
 
 // writeFor starts calls for the given time, and measures until the last one is acknowledged.
-func writeFor(ctx context.Context, w load.TopicWriter, row *report.TopicWriters, body []byte, d time.Duration) (report.WriterRun, error) {
+func writeFor(ctx context.Context, w load.TopicWriter, row *report.TopicWriters, body []byte, d time.Duration) (report.TopicRun, error) {
 	ctx, cancel := context.WithTimeout(ctx, d+writerTimeout)
 	defer cancel()
 	callers, calling := errgroup.WithContext(ctx)
@@ -236,7 +237,7 @@ func writeFor(ctx context.Context, w load.TopicWriter, row *report.TopicWriters,
 
 	cpuAfter, _ := process.CPU(os.Getpid())
 	count := float64(written.Load())
-	return report.WriterRun{
+	return report.TopicRun{
 		PerSecond:    count / time.Since(began).Seconds(),
 		ClientMicros: float64((cpuAfter - cpuBefore).Microseconds()) / max(1, count),
 	}, err
