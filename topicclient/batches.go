@@ -129,7 +129,7 @@ func (r *Reader) fill(b *batch, first claim, opts BatchOptions) (hasRoom bool) {
 }
 
 // settle records the outcome of a batch, and empties it.
-func (r *Reader) settle(b *batch, result outcome) {
+func (r *Reader) settle(b *batch, result batchResult) {
 	switch {
 	case result == failed:
 		r.counters.failures.Add(1)

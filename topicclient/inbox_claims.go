@@ -19,13 +19,13 @@ type claim struct {
 	used int
 }
 
-// outcome is what became of a batch.
-type outcome int
+// batchResult is what became of a batch.
+type batchResult int
 
 const (
-	abandoned outcome = iota // The application gets it again at once.
-	failed                   // The application gets it again after a pause.
-	finished                 // It is committed.
+	abandoned batchResult = iota // The application gets it again at once.
+	failed                       // The application gets it again after a pause.
+	finished                     // It is committed.
 )
 
 // awaitClaim waits until a batch is due, and claims its first messages. If mixed is set, the messages of all partitions
@@ -116,7 +116,7 @@ func (in *inbox) claimMore(maxMessages int) (_ claim, found bool) {
 }
 
 // settle ends the claims of a batch.
-func (in *inbox) settle(claims []claim, result outcome) {
+func (in *inbox) settle(claims []claim, result batchResult) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	for _, c := range claims {
