@@ -72,6 +72,8 @@ func (w *worker) prepare(due time.Time, n int) {
 		if o.FIFO {
 			m.Group = w.cut(func(b []byte) []byte { return groups.AppendID(b, id.Group) })
 			m.Deduplication = w.cut(func(b []byte) []byte { return w.run.appendDeduplicationID(b, id) })
+		} else if o.Tenants > 0 {
+			m.Group = w.cut(func(b []byte) []byte { return groups.AppendID(b, (w.index+w.seq*o.Connections)%o.Tenants) })
 		}
 		w.ids = append(w.ids, id)
 		w.outgoing = append(w.outgoing, m)
