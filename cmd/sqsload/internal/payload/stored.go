@@ -45,7 +45,7 @@ func NewSample(lines []Line) *Sample {
 func storedBytes(m *codec.Message) (metadata, envelope int) {
 	const framing = 6 // of a metadata item
 
-	record, _ := codec.Encode(m) // Only IDs and trace headers that no send accepts are too large, and they count as nothing.
+	record, _ := codec.EncodeWithHeaders(m) // What cannot be encoded cannot be sent either, which the load reports.
 	for _, item := range record.Metadata {
 		metadata += len(item.Key) + len(item.Value) + framing
 	}
