@@ -67,10 +67,12 @@ func (s *Server) brokerOptions() broker.Options {
 
 		// The guard and the declarer need the broker's catalog, so they are created later. The broker makes no call before
 		// its catalog runs.
-		DeliveryAccess: func(topicARN string, q *catalog.Queue) fanout.Access { return s.guard.Delivery(topicARN, q) },
-		PolicyPending:  func(queue string) bool { return s.declarer.PolicyPending(queue) },
-		BeforeOpening:  func(ctx context.Context, q *catalog.Queue) (bool, error) { return s.declarer.ApplyFirstPeriod(ctx, q) },
-		DeniedPeriod:   func(q *catalog.Queue) time.Duration { return s.declarer.DeniedPeriod(q) },
+		DeliveryAccess: func(topicARN string, q, onPath *catalog.Queue) fanout.Access {
+			return s.guard.Delivery(topicARN, q, onPath)
+		},
+		PolicyPending: func(queue string) bool { return s.declarer.PolicyPending(queue) },
+		BeforeOpening: func(ctx context.Context, q *catalog.Queue) (bool, error) { return s.declarer.ApplyFirstPeriod(ctx, q) },
+		DeniedPeriod:  func(q *catalog.Queue) time.Duration { return s.declarer.DeniedPeriod(q) },
 	}
 }
 

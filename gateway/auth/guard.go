@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
@@ -16,8 +15,6 @@ import (
 	"sqsgate/gateway/auth/policy"
 	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/sns/fanout"
-	"sqsgate/internal/audit"
 	"sqsgate/internal/repeats"
 )
 
@@ -35,6 +32,7 @@ type Guard struct {
 	callers     atomic.Pointer[Callers] // nil without authentication
 	decisions   *prometheus.CounterVec
 	logged      repeats.Line
+	enforcement string // caches Policies.Enforcement
 	preview     *Guard // nil except in the mode "audit"; see preview.go
 
 	mu      sync.RWMutex
@@ -53,6 +51,7 @@ type grantKey struct {
 func NewGuard(o Options, waitContext func() context.Context) *Guard {
 	g := newGuard(NewPolicies(o), waitContext)
 	g.Policies.callers = g.Callers
+	g.enforcement = g.Policies.Enforcement()
 	g.decisions = promauto.With(o.Registerer).NewCounterVec(prometheus.CounterOpts{
 		Name: "sqsgate_policy_decisions_total",
 		Help: "Decisions of policies, by kind: request, or delivery for SNS. The effect is deny, or allow if a policy allows more than the access key's rights. " +
@@ -126,51 +125,6 @@ func (g *Guard) DeniesSendTo(c *Request, q *catalog.Queue) bool {
 // deniesSend reports whether a Deny applies to a request that sends to q.
 func (g *Guard) deniesSend(r *policy.Request, q *catalog.Queue) bool {
 	return g.explicitDenial(r, q, oneResource) != ""
-}
-
-// Delivery decides whether an SNS topic may deliver to a queue. SNS has no access key, so the
-// queue's policy must allow it, except in the mode "deny".
-//
-// The other queues on the same YDB topic need no Allow, because only an administrator of that topic can have set this
-// queue's policy. If each queue needed an Allow, adding a consumer would make SNS drop the messages for all queues of
-// the topic.
-func (g *Guard) Delivery(topicARN string, q *catalog.Queue) fanout.Access {
-	if g.opts.Policies == ModeOff {
-		return fanout.Access{}
-	}
-
-	v := g.decideDelivery(topicARN, q, g.opts.Now())
-	switch {
-	case v.allowed && g.preview != nil:
-		return g.previewDelivery(topicARN, q)
-	case v.allowed:
-		// Enforced makes each batch wait for the catalog, which must not slow down queues that merely could get a Deny.
-		return fanout.Access{Enforced: g.opts.Policies == ModeEnforce}
-	}
-
-	queue := q.Name
-	deniedAt, since := g.denialHistory(topicARN, q)
-	return fanout.Access{Enforced: true, Denial: errors.New(v.reason), DeniedAt: deniedAt, StoredSince: since, Report: func() {
-		if g.report("delivery", v) {
-			g.opts.Audit.Record(audit.Event{Action: "SendMessage", Outcome: audit.Denied, Resource: queue, Principal: topicARN, Policy: v.reason})
-		}
-	}}
-}
-
-func (g *Guard) decideDelivery(topicARN string, q *catalog.Queue, at time.Time) verdict {
-	covered := coversNothing
-	if g.opts.Policies == ModeDeny {
-		covered = coversAll
-	}
-	return g.decide(g.deliveryAt(topicARN, at), q, covered, oneResource)
-}
-
-// deliveryAt returns the request with which an SNS topic delivers a message.
-func (g *Guard) deliveryAt(topicARN string, at time.Time) *policy.Request {
-	return &policy.Request{
-		Action: "sqs:SendMessage", Service: "sns.amazonaws.com", SourceARN: topicARN,
-		Account: g.opts.Account, Region: g.opts.Region, Time: at, Secure: true,
-	}
 }
 
 // report counts a decision that a policy has changed. It logs a denial, unless that was logged recently.

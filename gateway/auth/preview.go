@@ -24,8 +24,8 @@ func (g *Guard) previewRequest(c *Request, d *demand, key coverage, applied verd
 }
 
 // previewDelivery returns the access for an allowed delivery, which is reported if the mode "enforce" would deny it.
-func (g *Guard) previewDelivery(topicARN string, q *catalog.Queue) fanout.Access {
-	v := g.preview.decideDelivery(topicARN, q, g.opts.Now())
+func (g *Guard) previewDelivery(topicARN string, q, onPath *catalog.Queue) fanout.Access {
+	v := g.preview.newDelivery(topicARN, q, onPath).decide(g.opts.Now())
 	if v.allowed {
 		return fanout.Access{}
 	}

@@ -125,15 +125,11 @@ func (g *Guard) keyCoversOthers(c *Request, action, name string) (bool, error) {
 // deniedByOthers returns the reason if the policy of another queue or SNS topic on the YDB topic of q denies the
 // request, or "". Any of these policies can deny reading, writing and, in the scope wholeTopic, configuring.
 //
-// The policy of the queue orders can also deny any other action on orders@billing, and SNS deliveries to it. No other
-// policy can deny a delivery, because the publisher would not learn that its message is lost.
+// The policy of the queue orders can also deny any other action on orders@billing.
 func (g *Guard) deniedByOthers(r *policy.Request, q *catalog.Queue, s scope) (reason string) {
 	u := useOf(r.Action)
 	if s == wholeTopic {
 		u = configuring
-	}
-	if r.Service != "" { // an SNS delivery
-		u = private
 	}
 	others := g.sharing(q)
 	for i := range others {

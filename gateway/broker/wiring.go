@@ -60,9 +60,9 @@ func (b *Broker) catalogOptions() catalog.Options {
 	o.Clock = b.Clock
 	o.Journals = journals{b}
 	o.HasOldBacklog = b.loadExpiresBacklog
-	o.OnChange = func(q catalog.Queue, deleted bool) {
-		b.Topics.QueueChanged(&q, deleted)
-		b.queueChanged(q, deleted)
+	o.OnChange = b.queueChanged
+	o.BeforeChange = func(ctx context.Context, before, after *catalog.Queue) func() {
+		return b.Topics.BeforeChange(ctx, before, after)
 	}
 	o.OnSNSChange = func(q catalog.Queue, deleted bool) { b.Topics.Changed(q, deleted) }
 	o.Deleting = b.BroadcastCatalog

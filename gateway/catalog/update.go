@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/gateway/catalog/internal/replica"
 	"sqsgate/internal/retry"
+	snsentry "sqsgate/internal/sns/entry"
 )
 
 // settleGrace is how long an update may continue after its request has ended, to learn whether its record was void and
@@ -53,7 +54,7 @@ func (c *Catalog) Update(ctx context.Context, name string, change func(Queue) (E
 		defer cancel()
 	}
 
-	u := update{setter: c.setter, name: e.Name, unsettled: map[string]bool{}}
+	u := update{setter: c.setter, beforeChange: c.beforeChange, name: e.Name, unsettled: map[string]bool{}}
 	q, err := u.run(ctx, settling, change)
 	if len(u.unsettled) == 0 {
 		return q, err
@@ -62,13 +63,24 @@ func (c *Catalog) Update(ctx context.Context, name string, change func(Queue) (E
 	return q, cmp.Or(err, undoErr)
 }
 
+// beforeChange calls Options.BeforeChange if q is a queue. The callback applies the change to a copy of q.
+func (c *Catalog) beforeChange(ctx context.Context, q Queue, change func(*Queue)) (finish func()) {
+	if c.opts.BeforeChange == nil || snsentry.Is(q.Name) {
+		return func() {}
+	}
+	after := q
+	change(&after)
+	return c.opts.BeforeChange(ctx, &q, &after)
+}
+
 // errOutdated means that a set record was void, because an attribute that it depends on had changed.
 var errOutdated = errors.New("the attributes were changed concurrently")
 
 // update is the state of one call of Update.
 type update struct {
 	*setter
-	name string
+	beforeChange func(ctx context.Context, q Queue, change func(*Queue)) (finish func())
+	name         string
 	// unsettled holds the attributes for which the topic was altered, although only void records have set them.
 	unsettled map[string]bool
 }
@@ -86,6 +98,7 @@ func (u *update) run(ctx, settling context.Context, change func(Queue) (Edit, er
 			return e.Queue, err
 		}
 
+		finish := u.beforeChange(ctx, e.Queue, func(q *Queue) { q.Attributes = replica.Merged(q.Attributes, edit.Set, nil) })
 		e, err = u.setAttributes(ctx, e, edit, func(ctx context.Context, r replica.Record, dependsOn []string) (replica.Outcome, error) {
 			r.If = replica.NewCondition(e.Attributes, dependsOn, readAt)
 			if r.If == nil {
@@ -98,6 +111,7 @@ func (u *update) run(ctx, settling context.Context, change func(Queue) (Edit, er
 			defer cancel()
 			return u.append(bounded, r)
 		})
+		finish()
 		if err == nil {
 			return e.Queue, nil
 		}

@@ -69,6 +69,9 @@ func (sc *statementCompiler) newCondition(operator, key string, values []json.Ra
 		}
 		c.tests = append(c.tests, t)
 	}
+	if c.key == "aws:currenttime" || c.key == "aws:epochtime" {
+		sc.noteDeadlines(wanted)
+	}
 	if holdsAccount(c.key) {
 		sc.noteAccounts(wanted)
 		if negated {
@@ -78,6 +81,17 @@ func (sc *statementCompiler) newCondition(operator, key string, values []json.Ra
 	c.needsAddress = slices.ContainsFunc(keys, func(key string) bool { return strings.EqualFold(key, "aws:SourceIp") })
 	sc.keys = append(sc.keys, keys...)
 	return c, nil
+}
+
+// noteDeadlines records when comparisons of the time with the given values can change their result. A request's time has whole
+// seconds, so that is at the value, or one second later.
+func (sc *statementCompiler) noteDeadlines(values []string) {
+	for _, value := range values {
+		if seconds, isDate := parseDate(value); isDate {
+			at := time.Unix(int64(seconds), 0)
+			sc.deadlines = append(sc.deadlines, at, at.Add(time.Second))
+		}
+	}
 }
 
 // holds evaluates the condition for a request. If that is impossible, it returns ifUnknown.

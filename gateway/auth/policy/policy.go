@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // The versions of the policy language. Only the later one has variables.
@@ -41,10 +42,11 @@ type Statement struct {
 	users, services, actions, resources  patterns
 	notPrincipal, notAction, notResource bool
 	conditions                           []condition
-	keys                                 []string   // condition keys in its conditions and variables, as written
-	identities                           []string   // the AWS principals without wildcards, as canonical ARNs
-	accounts                             [][]string // account IDs, one list for each element or condition that names any
-	excepted                             [][]string // the lists of accounts that come from NotResource or a negated condition
+	keys                                 []string    // condition keys in its conditions and variables, as written
+	deadlines                            []time.Time // see Policy.Deadlines
+	identities                           []string    // the AWS principals without wildcards, as canonical ARNs
+	accounts                             [][]string  // account IDs, one list for each element or condition that names any
+	excepted                             [][]string  // the lists of accounts that come from NotResource or a negated condition
 
 	text           []byte // as written
 	writtenAsDeny  bool   // unlike Deny, it is not set just because the Effect is invalid

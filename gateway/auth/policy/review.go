@@ -3,6 +3,7 @@ package policy
 import (
 	"slices"
 	"strings"
+	"time"
 )
 
 // AbsentKeys returns the condition keys that the policy uses, but that this server never sets for a request.
@@ -86,4 +87,12 @@ func (p *Policy) HasDeny() bool {
 func (p *Policy) UsesResourceTags() bool {
 	isTag := func(key string) bool { return strings.HasPrefix(strings.ToLower(key), "aws:resourcetag/") }
 	return slices.ContainsFunc(p.Statements, func(s Statement) bool { return slices.ContainsFunc(s.keys, isTag) })
+}
+
+// Deadlines returns the times at which a date condition can change a decision, in no order.
+func (p *Policy) Deadlines() (times []time.Time) {
+	for i := range p.Statements {
+		times = append(times, p.Statements[i].deadlines...)
+	}
+	return times
 }

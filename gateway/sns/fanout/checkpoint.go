@@ -59,7 +59,7 @@ func (d *dispatcher) finishSkipped(ctx context.Context, c *cursor) {
 func (d *dispatcher) saveCheckpoints(ctx context.Context) {
 	last := d.Saved
 	low := d.Committed
-	for interval := lastInterval; d.dirty.wait(ctx) && retry.Wait(ctx, interval, nil); {
+	for interval := lastInterval; d.dirty.wait(ctx) && retry.Wait(ctx, interval, d.urgent); {
 		select {
 		case <-d.dirty: // this checkpoint includes the changes so far
 		default:
@@ -157,11 +157,30 @@ func (d *dispatcher) saved(checkpoint follow.Checkpoint, lowest int64) {
 func (d *dispatcher) left(e *Entry) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	offset, listed := d.durable.Cursors[e.ID]
-	if !listed {
-		offset = d.durable.Head
+	return d.ended && max(d.savedCursor(e.ID), e.Start(d.ID)) >= d.head.offset
+}
+
+// savedCursor returns a subscription's offset in the last durable checkpoint. d.mu is held.
+func (d *dispatcher) savedCursor(id uint64) int64 {
+	if offset, listed := d.durable.Cursors[id]; listed {
+		return offset
 	}
-	return d.ended && max(offset, e.Start(d.ID)) >= d.head.offset
+	return d.durable.Head
+}
+
+// Saved returns a subscription's saved cursors, by partition. No message below them is examined again, even after a
+// crash. If the result has a partition but lacks one of its ancestors, then every subscription has finished that ancestor.
+func (t *Topic) Saved(id uint64) map[int64]int64 {
+	saved := make(map[int64]int64)
+	for _, d := range t.all() {
+		for _, ancestor := range d.Unfinished() {
+			saved[ancestor] = max(saved[ancestor], 0)
+		}
+		d.mu.Lock()
+		saved[d.ID] = d.savedCursor(id)
+		d.mu.Unlock()
+	}
+	return saved
 }
 
 // awaitAncestors preserves FIFO order across partition splits. It waits until the subscription's saved offset has

@@ -36,6 +36,7 @@ type dispatcher struct {
 	child    func() (context.Context, context.CancelFunc) // returns a context that is canceled with the context of Topic.Follow
 	running  sync.WaitGroup                               // the goroutines that Follow waits for
 	dirty    signal                                       // a checkpoint is due
+	urgent   signal                                       // the next checkpoint must not wait for checkpointInterval
 	relisted signal                                       // the subscriptions have changed
 
 	mu       sync.Mutex
@@ -115,7 +116,7 @@ func (s signal) wait(ctx context.Context) bool {
 
 func newDispatcher(ctx context.Context, t *Topic, p follow.Partition) *dispatcher {
 	return &dispatcher{
-		Partition: p, topic: t, cache: &t.opts.Budget.cache, dirty: make(signal, 1), relisted: make(signal, 1),
+		Partition: p, topic: t, cache: &t.opts.Budget.cache, dirty: make(signal, 1), urgent: make(signal, 1), relisted: make(signal, 1),
 		head: mark{offset: p.Next}, cursors: make(map[uint64]*cursor), floor: max(p.Saved.Head, p.Committed), durable: p.Saved,
 		child: func() (context.Context, context.CancelFunc) { return context.WithCancel(ctx) },
 	}
@@ -371,7 +372,12 @@ func (d *dispatcher) updateCursor(c *cursor, e *Entry) {
 	c.signature = e.Settings.Filter.Signature(filter.Attributes)
 	c.bodySignature = e.Settings.Filter.Signature(filter.Body)
 	c.coveredBy = nil
-	c.filtersAt = e.Settings.firstOffset(d.ID)
+	filtersAt := e.Settings.firstOffset(d.ID)
+	if filtersAt > c.filtersAt { // The next change can forget the replaced settings only after a checkpoint.
+		d.dirty.send()
+		d.urgent.send()
+	}
+	c.filtersAt = filtersAt
 	d.wake(c)
 }
 

@@ -16,7 +16,7 @@
 // delivered, filtered or dead-lettered (delivery.go). It then writes to the queue through idempotent
 // producers, called lanes (writer.go). One batch of writes is called a run, and is sized to fit the
 // queue's speed (pace.go) and the memory budget (budget.go). A delivery that a policy denies is retried
-// until the message is 20 seconds old, or longer if it precedes the denial (denied.go).
+// until the message is 20 seconds old, or longer if it precedes the denial (denied.go, denials.go).
 //
 // A retry first checks what earlier attempts have stored (settled.go, doubt.go). The dispatcher saves all cursors
 // in a checkpoint once a second, and before it hands the partition off to another gateway (checkpoint.go).

@@ -9,13 +9,14 @@
 // release 0.3 has a dedicated YDB consumer until it is converted to a cursor (migrate_own_consumer.go).
 //
 // Delivery depends on what held when a message was published. A subscription therefore stores its replaced settings
-// (replaced.go), and the Service remembers when the policies of queues changed (policy_changes.go).
+// (replaced.go) and the periods in which a policy denied its deliveries (denials.go, denial_changes.go), for as long as its
+// backlog needs them (tidy.go).
 //
 // A call on one subscription does not visit the others. The index (index.go) and the deliveries apply only the catalog's
 // latest changes.
 //
-// One goroutine (service.go) starts the consumers. It runs only while there are subscriptions. Service.mu guards the
-// maps of running deliveries, and is not held during I/O. Service.targets serializes the subscription changes that
-// could create a delivery loop. No lock is taken while queues.mu or policyChanges.mu is held, and only the catalog's
+// One goroutine (service.go) starts the consumers. It runs only while there are subscriptions. Another runs while
+// subscriptions are being tidied. Service.mu guards the maps of running deliveries, and is not held during I/O. Service.targets serializes the subscription changes that
+// could create a delivery loop. No lock is taken while queues.mu is held, and only the catalog's
 // while index.mu is held.
 package topics

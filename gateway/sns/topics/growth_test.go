@@ -24,12 +24,14 @@ func createNumberedQueues(s *teststack.Stack, count int) {
 }
 
 // costOfCalls makes each call on subscriptions once for each of count queues, beside publishes that no body filter
-// accepts. It returns by how much each kind of call has raised a meter. after runs after each call.
-func costOfCalls(s *teststack.Stack, count int, meter func() float64, after func()) map[string]float64 {
+// accepts. It returns by how much each kind of call has raised a meter. after runs after each call, and
+// pause before each kind.
+func costOfCalls(s *teststack.Stack, count int, meter func() float64, after, pause func()) map[string]float64 {
 	topic := s.CallSNS("CreateTopic", "Name", "t").Text("TopicArn")
 	arns := make([]string, count)
 	costs := make(map[string]float64)
 	measure := func(name string, call func(i int)) {
+		pause()
 		before := meter()
 		for i := range count {
 			if i%publishEvery == 0 {
@@ -79,7 +81,10 @@ func TestCallOnASubscriptionDoesNotAllocateForTheOthers(t *testing.T) {
 		teststack.Run(t, teststack.Options{Catalog: withoutUpkeep}, func(_ *testing.T, s *teststack.Stack) {
 			createNumberedQueues(s, count)
 			// After this pause, the deliveries have been adjusted to the call.
-			costs[count] = costOfCalls(s, count, allocated, func() { testcheck.Elapse(25 * time.Millisecond) })
+			adjust := func() { testcheck.Elapse(25 * time.Millisecond) }
+			// The subscriptions are tidied twice a minute, which is upkeep too.
+			pastTidying := func() { testcheck.Elapse(time.Until(time.Now().Truncate(time.Minute).Add(65 * time.Second))) }
+			costs[count] = costOfCalls(s, count, allocated, adjust, pastTidying)
 		})
 	}
 
@@ -106,7 +111,7 @@ func BenchmarkSubscriptionCalls(b *testing.B) {
 	for b.Loop() {
 		for count, total := range totals {
 			for range many / count {
-				for name, cost := range costOfCalls(s, count, cpu, func() {}) {
+				for name, cost := range costOfCalls(s, count, cpu, func() {}, func() {}) {
 					total[name] += cost * float64(count) / many
 				}
 			}

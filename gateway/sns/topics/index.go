@@ -21,6 +21,8 @@ type index struct {
 	byName   map[string]indexed
 	byID     map[string]string
 	byQueue  map[string][]string // sorted names, by the queue's catalog.SNS.ShortName
+	// byPath holds the names of the subscriptions whose queue or dead-letter queue is on a YDB topic, by its path.
+	byPath map[string]map[string]bool
 	// targets counts the subscriptions that have a queue, given by name, as their queue or dead-letter queue.
 	targets      map[route]map[string]int
 	ownConsumers map[string]catalog.Queue // the legacy subscriptions, by name
@@ -39,7 +41,7 @@ func newIndex(entries catalog.SNS, deadLetterQueue func(map[string]string) strin
 	return &index{
 		entries: entries, deadLetterQueue: deadLetterQueue,
 		byName: make(map[string]indexed), byID: make(map[string]string), byQueue: make(map[string][]string),
-		targets: make(map[route]map[string]int), ownConsumers: make(map[string]catalog.Queue),
+		byPath: make(map[string]map[string]bool), targets: make(map[route]map[string]int), ownConsumers: make(map[string]catalog.Queue),
 	}
 }
 
@@ -57,6 +59,22 @@ func (x *index) ofQueue(queue string) []string {
 	defer x.mu.Unlock()
 	x.update()
 	return slices.Clone(x.byQueue[x.entries.ShortName(queue)])
+}
+
+// destinationsOn returns the subscribed queues and dead-letter queues on a YDB topic, given by its path.
+func (x *index) destinationsOn(path string) (list []destination) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.update()
+
+	for name := range x.byPath[path] {
+		for _, queue := range x.byName[name].targets {
+			if pathOf(queue) == path {
+				list = append(list, destination{subscription: name, queue: queue})
+			}
+		}
+	}
+	return list
 }
 
 // targetsOn returns, in order, the queues and dead-letter queues on a route. It ignores one subscription, given by name.
@@ -113,6 +131,13 @@ func (x *index) add(sub *catalog.Subscription) {
 	x.byName[sub.Name] = keys
 	x.byID[keys.id] = sub.Name
 	x.countTargets(topic, keys.targets, 1)
+	for _, target := range keys.targets {
+		path := pathOf(target)
+		if x.byPath[path] == nil {
+			x.byPath[path] = make(map[string]bool)
+		}
+		x.byPath[path][sub.Name] = true
+	}
 	if sub.Delivery.Stage != entry.Cursor {
 		x.ownConsumers[sub.Name] = sub.Queue
 	}
@@ -131,6 +156,13 @@ func (x *index) remove(name string) {
 	delete(x.byName, name)
 	delete(x.byID, keys.id)
 	x.countTargets(topic, keys.targets, -1)
+	for _, target := range keys.targets {
+		path := pathOf(target)
+		delete(x.byPath[path], name)
+		if len(x.byPath[path]) == 0 {
+			delete(x.byPath, path)
+		}
+	}
 	delete(x.ownConsumers, name)
 
 	queue = x.entries.ShortName(queue)

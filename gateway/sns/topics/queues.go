@@ -18,16 +18,15 @@ const absentFor = 10 * time.Second
 
 var errPolicyPending = errors.New("the gateway has not yet applied the declared policy")
 
-// Access decides whether a topic may deliver to a queue.
-type Access func(topicARN string, q *catalog.Queue) fanout.Access
+// Access decides whether a topic may deliver to the queue q. onPath is the queue that is named after the YDB topic of q, whose
+// policy can deny the delivery too. It is the zero value if there is none, or if that is q itself.
+type Access func(topicARN string, q, onPath *catalog.Queue) fanout.Access
 
 type queues struct {
 	catalog       *catalog.Catalog
-	access        Access
+	denials       *denialKeeper
 	policyPending func(queue string) bool
-	policies      *policyChanges
-	subscription  uint64 // its incarnation
-	topicARN      string
+	subscription  string // its name in the catalog
 	// These limit the rate at which all subscriptions look up missing queues again. Subscriptions with a dead-letter queue
 	// use urgentRechecks, so that they do not wait behind those that would only drop their messages.
 	rechecks, urgentRechecks *rechecks
@@ -97,20 +96,12 @@ func (c *queues) find(ctx context.Context, name string) (*fanout.Target, error) 
 		Name:       q.Name,
 		Topic:      q.Topic,
 		WriteSpeed: int(api.QueueInt(q.Attributes, api.AttrPartitionWriteSpeedBytes)),
-		Access:     c.access(c.topicARN, &q),
 		Queue: notification.Queue{
 			FIFO:         q.FIFO,
 			DelaySeconds: int(api.QueueInt(q.Attributes, api.AttrDelaySeconds)),
 		},
 	}
-	if target.Denial != nil {
-		onPath, _ := c.catalog.Cached(pathOf(q.Name)) // Its policy can deny the delivery too.
-		change := c.policies.latest(c.subscription, &q, &onPath)
-		target.PolicyChanged = change.at
-		if change.isNews { // The stored time is when the change was requested, and a slow write takes effect later.
-			target.StoredSince = time.Time{}
-		}
-	}
+	c.denials.describe(target, destination{subscription: c.subscription, queue: name}, &q)
 	return target, nil
 }
 

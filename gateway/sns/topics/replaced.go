@@ -2,11 +2,10 @@ package topics
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"sqsgate/gateway/catalog"
@@ -17,8 +16,8 @@ import (
 )
 
 // A message is handled by the settings that its subscription had when the message was published. A change therefore
-// stores the settings that it replaces, with the topic's end offsets, in the same catalog record as the new settings. When
-// that history is full, a change removes the settings that no message needs any more.
+// stores the settings that it replaces, with the topic's end offsets, in the same catalog record as the new settings. They
+// leave that history once the subscription's saved cursors have passed them: with the next change, or else in tidy.go.
 
 const (
 	// attrReplaced is the attribute that holds a subscription's history. Clients neither see nor set it.
@@ -27,6 +26,8 @@ const (
 	maxReplaced, maxReplacedBytes = 32, 256 << 10
 	// historyPatience is how long a change waits for a subscription whose history is full to catch up.
 	historyPatience = 3 * time.Second
+	// ownerPatience is how long any other change waits for the topic's owner to report the saved cursors.
+	ownerPatience = 100 * time.Millisecond
 )
 
 var errHistoryFull = fmt.Errorf("%w: the subscription has not yet delivered the messages that were published under its earlier settings, "+
@@ -58,29 +59,13 @@ type replaced struct {
 // history lists a subscription's replaced settings, oldest first.
 type history []replaced
 
-func historyOf(attributes map[string]string) (h history) {
-	if json.Unmarshal([]byte(attributes[attrReplaced]), &h) != nil { // The attribute is absent.
-		return nil
-	}
-	return h
-}
-
-// withoutHistory returns the attributes that clients see.
-func withoutHistory(attributes map[string]string) map[string]string {
-	if attributes[attrReplaced] == "" {
-		return attributes
-	}
-	attributes = maps.Clone(attributes)
-	delete(attributes, attrReplaced)
-	return attributes
+func historyOf(attributes map[string]string) history {
+	return decodeList[replaced](attributes[attrReplaced])
 }
 
 // with returns h and the given settings, which apply up to the ends of the partitions.
 func (h history) with(attributes map[string]string, partitions []ydb.Partition) history {
-	last := replaced{Ends: make(map[int64]int64), Attributes: make(map[string]string)}
-	for _, p := range partitions {
-		last.Ends[p.ID] = p.End
-	}
+	last := replaced{Ends: endsOf(partitions), Attributes: make(map[string]string)}
 	for _, name := range rememberedAttributes() {
 		if value := attributes[name]; value != "" {
 			last.Attributes[name] = value
@@ -116,42 +101,40 @@ func (h history) overflows() bool {
 	return len(h) > maxReplaced || (len(h) > 1 && bytes > maxReplacedBytes)
 }
 
-// encode returns the value of attrReplaced.
-func (h history) encode() (string, error) {
-	if len(h) == 0 {
-		return "", nil
-	}
-	text, err := json.Marshal(h)
-	return string(text), err
+// changeFacts holds what a change needs for the new history. Its other fields are set once fetching has ended.
+type changeFacts struct {
+	fetching   sync.WaitGroup
+	partitions []ydb.Partition
+	err        error // from fetching the partitions
+	// saved is Progress.Saved. It is nil if the history is empty, or if the topic's owner does not respond at once.
+	saved map[int64]int64
 }
 
-// fetchOffsets waits for the offsets of an SNS topic's partitions.
-type fetchOffsets func() ([]ydb.Partition, error)
-
-// prefetchOffsets begins to fetch a topic's offsets, so that a change needs no round trip of its own for them. The caller
-// must call stop.
-func (s *Service) prefetchOffsets(ctx context.Context, topic string) (fetch fetchOffsets, stop func()) {
+// prefetchFacts begins to fetch what a change of the subscription q needs, so that the change needs no round trip of its own
+// for it. The caller must call stop.
+func (s *Service) prefetchFacts(ctx context.Context, q *catalog.Queue) (facts *changeFacts, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	var partitions []ydb.Partition
-	var err error
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		partitions, err = s.entries.Partitions(ctx, topic)
-	}()
-
-	fetch = func() ([]ydb.Partition, error) {
-		<-done
-		return partitions, err
+	topic, _ := entry.Split(q.Name)
+	facts = new(changeFacts)
+	facts.fetching.Go(func() { facts.partitions, facts.err = s.entries.Partitions(ctx, topic) })
+	if q.Attributes[attrReplaced] != "" {
+		facts.fetching.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, ownerPatience)
+			defer cancel()
+			if progress := s.opts.Progress(ctx, topic, q.Incarnation); progress != nil {
+				facts.saved = progress.Saved
+			}
+		})
 	}
-	return fetch, func() {
+
+	return facts, func() {
 		cancel()
-		<-done
+		facts.fetching.Wait()
 	}
 }
 
 // withHistory returns the attributes to set for a change of the subscription q, including its new history.
-func (s *Service) withHistory(ctx context.Context, q *catalog.Queue, set map[string]string, fetch fetchOffsets) (map[string]string, error) {
+func (s *Service) withHistory(ctx context.Context, q *catalog.Queue, set map[string]string, facts *changeFacts) (map[string]string, error) {
 	replaces := slices.ContainsFunc(rememberedAttributes(), func(name string) bool {
 		value, listed := set[name]
 		return listed && value != q.Attributes[name]
@@ -161,42 +144,24 @@ func (s *Service) withHistory(ctx context.Context, q *catalog.Queue, set map[str
 		return set, nil
 	}
 
-	partitions, err := fetch()
-	if err != nil {
-		return nil, err
+	facts.fetching.Wait()
+	if facts.err != nil {
+		return nil, facts.err
 	}
-	h := historyOf(q.Attributes).with(q.Attributes, partitions)
-	h = h.from(startOf(delivery)).from(retained(partitions))
-	if h, err = s.makeRoom(ctx, q, h); err != nil {
+	h := historyOf(q.Attributes).with(q.Attributes, facts.partitions)
+	h = h.from(firstNeeded(delivery, facts.partitions, facts.saved))
+	h, err := s.makeRoom(ctx, q, h, facts.partitions)
+	if err != nil {
 		return nil, err
 	}
 
 	set = maps.Clone(set)
-	set[attrReplaced], err = h.encode()
-	return set, err
+	set[attrReplaced] = encodeList(h)
+	return set, nil
 }
 
-// retained returns a function that gives the offset of the oldest message in a partition.
-func retained(partitions []ydb.Partition) func(partition int64) int64 {
-	first := make(map[int64]int64, len(partitions))
-	newest := int64(0)
-	for _, p := range partitions {
-		first[p.ID] = p.Start
-		newest = max(newest, p.ID)
-	}
-
-	return func(partition int64) int64 {
-		offset, listed := first[partition]
-		if !listed && partition < newest { // Partition IDs only grow, so retention has removed this one.
-			return math.MaxInt64
-		}
-		return offset
-	}
-}
-
-// makeRoom shortens a history that overflows by what the subscription q has processed. Only the topic's owner
-// knows that, so other changes do not ask.
-func (s *Service) makeRoom(ctx context.Context, q *catalog.Queue, h history) (history, error) {
+// makeRoom waits until the subscription q has processed enough messages that its history no longer overflows.
+func (s *Service) makeRoom(ctx context.Context, q *catalog.Queue, h history, partitions []ydb.Partition) (history, error) {
 	ctx, cancel := context.WithTimeout(ctx, historyPatience)
 	defer cancel()
 
@@ -206,8 +171,12 @@ func (s *Service) makeRoom(ctx context.Context, q *catalog.Queue, h history) (hi
 		if round > 0 && !backoff.Wait(ctx, round-1) {
 			return nil, errHistoryFull
 		}
-		if progress := s.opts.Progress(ctx, topic, q.Incarnation); progress != nil {
+		switch progress := s.opts.Progress(ctx, topic, q.Incarnation); {
+		case progress == nil:
+		case progress.Saved == nil: // The owner runs release 0.20.
 			h = h.from(func(partition int64) int64 { return progress.Next[q.Incarnation][partition] })
+		default:
+			h = h.from(firstNeeded(entry.Delivery{}, partitions, progress.Saved))
 		}
 	}
 	return h, nil

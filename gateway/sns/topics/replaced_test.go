@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/testing/teststack"
@@ -231,4 +232,100 @@ func wantFormats(s *teststack.Stack, queue string, want ...string) {
 	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
 		s.T.Errorf("%s has got %q, want %q", queue, got, want)
 	}
+}
+
+// storedFilters returns how many replaced settings the subscription of the queue "t" stores.
+func storedFilters(s *teststack.Stack) int {
+	sub, _, _ := s.Catalog.SNS().Cached(entry.Subscription("t", "t"))
+	return strings.Count(sub.Attributes["YdbReplacedSettings"], `"ends"`)
+}
+
+func TestNoFilterAppliesToAnEarlierMessageOrOutlastsItsMessages(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := distantStack(t)
+		arn := subscribeToVersion(s, "t", 0)
+		for version := 1; version <= 70; version++ {
+			publishEach(s, "t", event(version, version-1))
+			s.WantSNS(setRequest(s, arn, "FilterPolicy", onlyVersion(version)), "200")
+			if n := storedFilters(s); n > 3 {
+				t.Fatalf("after %d changes, the subscription stores %d replaced filters", version, n)
+			}
+		}
+
+		testcheck.Elapse(time.Minute)
+		wantArrived(s, "t")
+		if n := storedFilters(s); n > 0 {
+			t.Errorf("the idle subscription stores %d replaced filters", n)
+		}
+	})
+}
+
+func TestFilterOutlastsMessagesThatNoCheckpointCovers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := teststack.NewFleet(t, teststack.FleetOptions{Latency: latency, Log: new(testcheck.Log)}, "a", "b")
+		arn := subscribeToVersion(f.All[0].Stack, "t", 0)
+		testcheck.Elapse(time.Minute)
+		owner, other := f.SubscriptionOwner("t", "t")
+		restore := f.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if p.Direction == topicd.FromClient && p.Method == "StreamWrite" && strings.Contains(p.Path, "journal") {
+				return topicd.Fault{Delay: time.Minute}
+			}
+			return topicd.Fault{}
+		})
+
+		for version := 1; version <= 5; version++ {
+			publishEach(other.Stack, "t", event(5, version-1))
+			testcheck.Elapse(time.Second)
+			other.WantSNS(setRequest(other.Stack, arn, "FilterPolicy", onlyVersion(version)), "200")
+		}
+		if n := storedFilters(other.Stack); n != 5 {
+			t.Errorf("the subscription stores %d replaced filters, want 5", n)
+		}
+		f.Kill(owner)
+		restore()
+		testcheck.Elapse(2 * time.Minute)
+		wantArrived(other.Stack, "t")
+	})
+}
+
+// A gateway does not follow a partition that was finished before its start.
+func TestFilterDoesNotStayForAFinishedPartition(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := testserver.Start(t, topicd.Options{Latency: latency})
+		s := teststack.New(t, teststack.Options{SharedServer: server, Log: new(testcheck.Log)})
+		arn := subscribeToVersion(s, "t", 0)
+		publishEach(s, "t", event(0, 0))
+		testcheck.Must(t, s.Control.Split(teststack.StateRoot+"/sns/t", 0))
+		testcheck.Elapse(time.Minute)
+
+		s = s.Restart(t, server)
+		s.WantSNS(setRequest(s, arn, "FilterPolicy", onlyVersion(1)), "200")
+		testcheck.Elapse(time.Minute)
+		if n := storedFilters(s); n > 0 {
+			t.Errorf("the subscription stores %d replaced filters", n)
+		}
+	})
+}
+
+func TestChangeDoesNotWaitForAnAbsentOwner(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := teststack.NewFleet(t, teststack.FleetOptions{Latency: latency, Log: new(testcheck.Log)}, "a", "b")
+		arn := subscribeToVersion(f.All[0].Stack, "t", 0)
+		testcheck.Elapse(time.Minute)
+		owner, other := f.SubscriptionOwner("t", "t")
+		f.Kill(owner)
+
+		for version := 1; version <= 3; version++ {
+			publishEach(other.Stack, "t", event(version, version-1))
+			began := time.Now()
+			other.WantSNS(setRequest(other.Stack, arn, "FilterPolicy", onlyVersion(version)), "200")
+			if took := time.Since(began); took > 100*time.Millisecond+5*latency {
+				t.Errorf("change %d took %v", version, took)
+			}
+		}
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns/fanout"
 	"sqsgate/internal/retry"
@@ -114,6 +115,9 @@ func (s *Service) reviewAll() {
 		if s.reviewTopic(&q) {
 			lost = append(lost, q.Name)
 		}
+		if s.owns(&q) {
+			s.tidier.request(q.Name)
+		}
 	}
 
 	s.mu.Lock()
@@ -122,6 +126,12 @@ func (s *Service) reviewAll() {
 
 	s.checkLost(lost)
 	s.reviewOwnConsumers()
+}
+
+// owns reports whether this gateway owns an SNS topic.
+func (s *Service) owns(topic *catalog.Queue) bool {
+	spec := specOf(topic, consumer.Settings{})
+	return s.opts.Homes.Here(spec.Key())
 }
 
 // reviewChanged reviews the named SNS topics.

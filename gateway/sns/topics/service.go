@@ -76,8 +76,9 @@ type Service struct {
 	changes  chan struct{} // signals that an entry has changed
 	due      dueTopics
 
-	targets  *semaphore.Weighted // see lockTargets
-	policies *policyChanges
+	targets *semaphore.Weighted // see lockTargets
+	denials *denialKeeper
+	tidier  *tidier
 
 	rechecks, urgentRechecks *rechecks // see queues
 	converter                *converter
@@ -93,7 +94,8 @@ type Service struct {
 func New(o Options) *Service {
 	s := &Service{opts: o, entries: o.Catalog.SNS(), changes: make(chan struct{}, 1), targets: semaphore.NewWeighted(1)}
 	s.index = newIndex(s.entries, s.deadLetterQueue)
-	s.policies = newPolicyChanges()
+	s.denials = &denialKeeper{s: s, started: time.Now()}
+	s.tidier = newTidier(s)
 	s.budget = fanout.NewBudget(cmp.Or(o.DeliveryBytes, fanout.DefaultBytes))
 	hasQueue := func(name string) bool { return s.opts.Catalog.SNS().HasQueue(name) }
 	s.rechecks = newRechecks(hasQueue)
@@ -108,18 +110,15 @@ func New(o Options) *Service {
 	return s
 }
 
-// QueueChanged is called by the goroutine that follows the catalog's log, for every change of a queue.
-func (s *Service) QueueChanged(q *catalog.Queue, deleted bool) {
-	s.policies.noteQueue(q, deleted, s.opts.Catalog.Ready() == nil)
+// BeforeChange is catalog.Options.BeforeChange.
+func (s *Service) BeforeChange(ctx context.Context, before, after *catalog.Queue) (finish func()) {
+	return s.denials.beforeChange(ctx, before, after)
 }
 
 // Changed is catalog.Options.OnSNSChange. It is called by the goroutine that follows the catalog's log, for
 // every change of an SNS topic or subscription.
 func (s *Service) Changed(q catalog.Queue, deleted bool) {
 	name, isTopic := NameOf(q.Name)
-	if !isTopic {
-		s.policies.noteSubscription(q.Incarnation, deleted, s.opts.Catalog.Ready() == nil)
-	}
 	if isTopic && q.FIFO && !deleted { // a new deduplication scope must apply to the next publication
 		s.opts.Consumer.Configure(s.Spec(new(topicOf(q))))
 		s.configureOwnConsumers(name)

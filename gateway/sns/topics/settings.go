@@ -15,11 +15,9 @@ func (s *Service) newSubscription(q *catalog.Queue) *fanout.Subscription {
 	sub := subscriptionOf(*q)
 	targets := &queues{
 		catalog:        s.opts.Catalog,
-		access:         s.opts.Access,
+		denials:        s.denials,
 		policyPending:  s.opts.PolicyPending,
-		policies:       s.policies,
-		subscription:   q.Incarnation,
-		topicARN:       sns.TopicARN(s.opts.Region, s.opts.Account, sub.Topic),
+		subscription:   q.Name,
 		rechecks:       s.rechecks,
 		urgentRechecks: s.urgentRechecks,
 	}

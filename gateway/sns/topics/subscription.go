@@ -22,7 +22,7 @@ type Subscription struct {
 
 func subscriptionOf(q catalog.Queue) Subscription {
 	topic, queue := entry.Split(q.Name)
-	return Subscription{ID: entry.ID(q.Consumer), Topic: topic, Queue: queue, Attributes: withoutHistory(q.Attributes)}
+	return Subscription{ID: entry.ID(q.Consumer), Topic: topic, Queue: queue, Attributes: withoutHidden(q.Attributes)}
 }
 
 // Cursor returns the subscription's pagination key for [Service.Subscriptions].
@@ -54,6 +54,7 @@ func (s *Service) Subscribe(ctx context.Context, topic, queue string, attributes
 		}
 	}
 
+	attributes = s.denials.withNew(name, nil, attributes, queue, s.deadLetterQueue(attributes))
 	q, created, err := s.entries.Create(ctx, catalog.CreateRequest{Name: name, Attributes: attributes}, "")
 	if err != nil || !created {
 		return subscriptionOf(q), created, err
@@ -135,7 +136,7 @@ func (s *Service) SubscribedBy(queue string) (topics []string) {
 // UpdateSubscription sets the attributes that the callback returns. An empty value removes an attribute. Messages that
 // were published before the call keep their filter policy and their format.
 func (s *Service) UpdateSubscription(ctx context.Context, topic, id string, change func(Subscription) (map[string]string, error)) (Subscription, error) {
-	sub, err := s.Subscription(ctx, topic, id)
+	known, err := s.subscriptionEntry(ctx, topic, id)
 	if err != nil {
 		return Subscription{}, err
 	}
@@ -144,22 +145,28 @@ func (s *Service) UpdateSubscription(ctx context.Context, topic, id string, chan
 		return Subscription{}, err
 	}
 	defer unlock()
-	offsets, stop := s.prefetchOffsets(ctx, topic)
+	facts, stop := s.prefetchFacts(ctx, &known)
 	defer stop()
 
 	var undo func() error // set if the subscription gets a dead-letter queue
-	q, err := s.opts.Catalog.Update(ctx, sub.entryName(), func(q catalog.Queue) (catalog.Edit, error) {
+	q, err := s.opts.Catalog.Update(ctx, known.Name, func(q catalog.Queue) (catalog.Edit, error) {
 		now := subscriptionOf(q)
 		if now.ID != id {
 			return catalog.Edit{}, catalog.ErrNotFound // a newer subscription of the same queue has replaced this subscription
 		}
 		set, err := change(now)
 		if err == nil {
-			set, err = s.withHistory(ctx, &q, set, offsets)
+			set, err = s.withHistory(ctx, &q, set, facts)
 		}
 		edit := catalog.Edit{Set: set, DependsOn: historyDependsOn(set)}
 		if err != nil || s.deadLetterQueue(set) == "" {
 			return edit, err
+		}
+		if s.deadLetterQueue(q.Attributes) == "" {
+			edit.Set = s.denials.withNew(q.Name, q.Attributes, set, s.deadLetterQueue(set))
+		}
+		if _, records := edit.Set[attrDenials]; records {
+			edit.DependsOn = append(edit.DependsOn, attrDenials)
 		}
 		undo = func() error { return s.restoreRedrivePolicy(ctx, &q, set[sns.AttrRedrivePolicy]) }
 		return edit, cmp.Or(s.checkTargets(ctx, topic, now.Queue, set), s.checkSharedTopics(topic, now.Queue, set))

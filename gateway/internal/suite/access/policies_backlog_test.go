@@ -221,7 +221,7 @@ func TestRestartKeepsOnlyTheMessagesThatMayPrecedeADenial(t *testing.T) {
 		"same mode":    {formerMode: "enforce", deny: denyDeliveries()},
 		"another mode": {formerMode: "off", deny: denyDeliveries(), want: []string{"before"}},
 		"later policy": {formerMode: "enforce", deny: denyDeliveries(), denyFollows: true, want: []string{"before"}},
-		"tested tags":  {formerMode: "enforce", deny: byTag, want: []string{"before"}},
+		"tested tags":  {formerMode: "enforce", deny: byTag},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
