@@ -17,6 +17,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
+	topicapi "sqsgate/internal/ydb"
 	"sqsgate/topicclient"
 	"sqsgate/topicclient/metrics"
 	"sqsgate/topicd"
@@ -124,6 +125,29 @@ func TestBatchIsCommittedOnlyWhenTheLoopContinues(t *testing.T) {
 		}
 		e.close(r)
 		e.wantUnread(topicclient.ReaderOptions{}, "c", "d", "e")
+	})
+}
+
+// Reads from the SDK have up to 512 messages, which are committed together if they are all finished.
+func TestLargeBatchesCommitExactlyWhatIsFinished(t *testing.T) {
+	t.Parallel()
+	testcheck.AroundBatchSize(t, 512, func(t *testing.T, size int) {
+		runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
+			e.fill(1, 2*size+3, 1)
+			r := e.open(topicclient.ReaderOptions{})
+			for batch, err := range r.Batches(e.within(time.Minute), topicclient.BatchOptions{MaxMessages: max(4, size), MaxWait: time.Second}) {
+				testcheck.Must(t, err)
+				testcheck.Elapse(time.Second)
+				committed, err := topicapi.Committed(t.Context(), e.Conn.Topics(), eventsTopic, "analytics", 0)
+				testcheck.Must(t, err)
+				if committed != batch[0].Offset {
+					t.Errorf("the committed offset is %d during the batch from %d", committed, batch[0].Offset)
+				}
+				if batch[len(batch)-1].Offset == int64(2*size+2) {
+					break
+				}
+			}
+		})
 	})
 }
 

@@ -136,6 +136,7 @@ func (in *inbox) add(batch *topicreader.Batch) {
 		return
 	}
 	in.resize(a, func() {
+		a.queue = slices.Grow(a.queue, len(sizes))
 		for i, stored := range batch.Messages {
 			a.queue = append(a.queue, fetched{stored: stored, size: sizes[i], chunk: c})
 			a.bytes += sizes[i]

@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	// commitInterval is how long finished messages gather before their commits are sent.
-	commitInterval = 5 * time.Millisecond
+	// commitInterval is how long finished messages gather before their commits are sent. After a round with many messages it
+	// is busyCommitInterval, so that few rounds end in the middle of a chunk.
+	commitInterval, busyCommitInterval = 5 * time.Millisecond, 100 * time.Millisecond
 	// commitTimeout is how long the server may leave a commit unacknowledged before the session is replaced.
 	commitTimeout = 30 * time.Second
 	// orphanTimeout is how long the server may take to ask for a partition whose ancestor has gone to another Reader.
@@ -92,14 +93,20 @@ func (r *Reader) serve(ctx context.Context, session *topicreader.Reader) error {
 
 	for {
 		ended := context.Cause(serving) // Checking this first lets the last round send everything.
-		if err := errors.Join(ended, r.sendCommits(session)); err != nil {
+		entries := r.inbox.takeCommits()
+		if err := errors.Join(ended, sendCommits(session, entries)); err != nil {
 			return err
 		}
 		restart, wait := r.inbox.checkSession()
 		if restart {
 			return nil
 		}
-		retry.Wait(serving, commitInterval, nil)
+
+		interval := commitInterval
+		if len(entries) >= chunkMessages {
+			interval = busyCommitInterval
+		}
+		retry.Wait(serving, interval, nil)
 		retry.Wait(serving, wait, r.inbox.wakeSession)
 	}
 }
@@ -123,9 +130,9 @@ func (r *Reader) pump(ctx context.Context, session *topicreader.Reader) error {
 	}
 }
 
-// sendCommits passes the finished messages to the SDK.
-func (r *Reader) sendCommits(session *topicreader.Reader) error {
-	for entries := r.inbox.takeCommits(); len(entries) > 0; {
+// sendCommits passes finished messages to the SDK.
+func sendCommits(session *topicreader.Reader, entries []fetched) error {
+	for len(entries) > 0 {
 		first := entries[0]
 		batch := first.chunk.batch
 		count := len(batch.Messages)
