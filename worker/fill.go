@@ -105,7 +105,8 @@ func (w *Worker) takeBulkLocked(ctx context.Context) []run {
 		return []run{{alone}}
 	}
 
-	heads, messages, full := w.measureBatchLocked()
+	q := w.state.Load() // Both passes must see the same policy.
+	heads, messages, full := w.measureBatchLocked(q)
 	if wait := time.Until(w.dueLocked()); !full && wait > 0 {
 		w.filling.timer = time.AfterFunc(wait, func() { w.startAfter(ctx, func() {}) })
 		return nil
@@ -113,7 +114,7 @@ func (w *Worker) takeBulkLocked(ctx context.Context) []run {
 
 	runs := make([]run, heads)
 	for i, head := range w.ready[:heads] {
-		r := w.bulkRunLocked(head)
+		r := w.bulkRunLocked(q, head)
 		runs[i] = slices.Clone(r[:min(len(r), messages)])
 		messages -= len(runs[i])
 	}
@@ -122,11 +123,11 @@ func (w *Worker) takeBulkLocked(ctx context.Context) []run {
 }
 
 // measureBatchLocked returns how many of the ready heads fit into one batch, and how many messages of their runs.
-func (w *Worker) measureBatchLocked() (heads, messages int, full bool) {
+func (w *Worker) measureBatchLocked(q *queueState) (heads, messages int, full bool) {
 	limit := w.bulkLimit()
 	var batch load
 	for _, head := range w.ready {
-		for _, d := range w.bulkRunLocked(head) {
+		for _, d := range w.bulkRunLocked(q, head) {
 			larger := batch.plus(w.loadLocked(d, limit))
 			if larger.exceeds(limit) {
 				return heads, batch.messages, true
@@ -141,9 +142,9 @@ func (w *Worker) measureBatchLocked() (heads, messages int, full bool) {
 }
 
 // bulkRunLocked returns the messages that may share a batch with head, beginning with head.
-func (w *Worker) bulkRunLocked(head *delivery) run {
+func (w *Worker) bulkRunLocked(q *queueState, head *delivery) run {
 	r := w.runLocked(head)
-	if w.state.Load().receivesSingly() { // The policy may be newer than the receive.
+	if q.receivesSingly() { // The policy may be newer than the receive.
 		return r[:1]
 	}
 	if at := slices.IndexFunc(r, w.staysAloneLocked); at >= 0 {
