@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sqsgate/consumer/lease"
 	"sqsgate/internal/clock"
 )
 
@@ -15,6 +16,10 @@ const demandTime = 30 * time.Second
 type demand struct {
 	last atomic.Int64 // monotonic ns; 0 = never
 }
+
+// showsDemand reports whether the input of a call counts as demand. An operator's delete takes no messages, and neither
+// does a call that only proves the partition's ownership.
+func showsDemand(in lease.Input) bool { return in.Kind != lease.Discard && in.Kind != lease.Tick }
 
 func (d *demand) note() { d.last.Store(clock.Steady(time.Now())) }
 

@@ -4,7 +4,10 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"sqsgate/codec"
 	"sqsgate/consumer/internal/bodies"
@@ -61,21 +64,26 @@ func (c *Consumer) Reach(ctx context.Context, spec Spec) (int64, error) {
 		return 0, searchError(err)
 	}
 	stored := func(id int64) bool { return partitions[id] != nil && partitions[id].Start < partitions[id].End }
+	var mu sync.Mutex // guards times
 	var times []int64
+	reads, ctx := errgroup.WithContext(ctx)
+	reads.SetLimit(ConcurrentSearches)
 	for id, p := range partitions {
 		if !stored(id) || slices.ContainsFunc(p.Parents, stored) { // A parent's messages are older.
 			continue
 		}
-		m, err := q.client.random(id).At(ctx, p.Start)
-		if err != nil {
-			return 0, searchError(err)
-		}
-		if m != nil {
-			times = append(times, m.WriteTime)
-		}
+		reads.Go(func() error {
+			m, err := q.client.random(id).At(ctx, p.Start)
+			if m != nil {
+				mu.Lock()
+				defer mu.Unlock()
+				times = append(times, m.WriteTime)
+			}
+			return err
+		})
 	}
-	if len(times) == 0 {
-		return 0, nil
+	if err := reads.Wait(); err != nil || len(times) == 0 {
+		return 0, searchError(err)
 	}
 	return max(slices.Min(times), q.liveSince(q.now())), nil
 }

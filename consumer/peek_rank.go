@@ -86,7 +86,7 @@ func (k *ranking) survey(ctx context.Context) error {
 
 	closed := slices.DeleteFunc(slices.Clone(parts), func(p *rankedPartition) bool { return p.owner != nil })
 	if len(closed) > 0 {
-		if err := k.stored.describeJournal(ctx, k.partitions); err != nil {
+		if err := k.describeJournal(ctx); err != nil {
 			return err
 		}
 	}

@@ -1,9 +1,12 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"sqsgate/consumer"
 	"sqsgate/consumer/lease"
@@ -11,31 +14,51 @@ import (
 	"sqsgate/gateway/operator"
 )
 
-// Edit applies an operator's action, such as delete or redrive, to messages that Peek has found, in order. It returns
-// how many it has changed, even after an error. For a redrive, the callback names each message's destination queue. A
-// *consumer.UnmovableError does not stop the work, and is returned at the end.
+// Edit applies an operator's action, such as delete or redrive, to messages that Peek has found. It keeps their order
+// within each partition, and changes the partitions concurrently. It returns how many messages it has changed, even
+// after an error. For a redrive, the callback names each message's destination queue. The error is a
+// *consumer.UnmovableError only if nothing else has failed.
 func (b *Broker) Edit(ctx context.Context, action operator.Action, entries []PageEntry, target func(*operator.Message) string) (changed int, err error) {
-	for _, run := range byPartition(entries) {
-		e := &forward.Edit{Action: action.Name, Partition: run[0].Message.Partition}
-		for i := range run {
-			p := forward.Pick{Offset: run[i].Message.Offset, Receives: run[i].Receives}
+	runs := byPartition(entries)
+	counts := make([]int, len(runs))
+	rejections := make([]error, len(runs))
+	var edits errgroup.Group
+	edits.SetLimit(consumer.ConcurrentSearches)
+	for i, run := range runs {
+		e := b.editOf(action, run, target)
+		edits.Go(func() error {
+			o := b.dispatch(ctx, run[0].shard, &operation{kind: opEdit, edit: e})
 			if action.Moves {
-				p.Target = consumer.TargetOf(b.canonical(target(&run[i].Message)))
+				b.noteMoves(run[0].shard)
 			}
-			e.Picks = append(e.Picks, p)
-		}
-		o := b.dispatch(ctx, run[0].shard, &operation{kind: opEdit, edit: e})
-		if action.Moves {
-			b.noteMoves(run[0].shard)
-		}
-		changed += o.moved
-		if errors.As(o.err, new(*consumer.UnmovableError)) {
-			err = o.err
-		} else if o.err != nil {
-			return changed, o.err
-		}
+			counts[i] = o.moved
+			if errors.As(o.err, new(*consumer.UnmovableError)) {
+				rejections[i] = o.err
+				return nil
+			}
+			return o.err
+		})
+	}
+
+	err = edits.Wait()
+	for i := range runs {
+		changed += counts[i]
+		err = cmp.Or(err, rejections[i])
 	}
 	return changed, err
+}
+
+// editOf returns the request that applies an action to messages of one partition.
+func (b *Broker) editOf(action operator.Action, run []PageEntry, target func(*operator.Message) string) *forward.Edit {
+	e := &forward.Edit{Action: action.Name, Partition: run[0].Message.Partition}
+	for i := range run {
+		p := forward.Pick{Offset: run[i].Message.Offset, Receives: run[i].Receives}
+		if action.Moves {
+			p.Target = consumer.TargetOf(b.canonical(target(&run[i].Message)))
+		}
+		e.Picks = append(e.Picks, p)
+	}
+	return e
 }
 
 // byPartition groups entries by partition, in the order in which the partitions first occur.

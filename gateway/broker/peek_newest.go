@@ -93,8 +93,10 @@ func (l *backlog) dropBelow(offset int64) {
 }
 
 // mergeNewest fills the page from the backlogs, and searches those that may have a newer message than the next one. It
-// ends early if a search was limited, or after fillTime.
+// ends early if a search was limited, or after fillTime. The first searches do not count towards that time, unless they are
+// so slow that further ones could make the page late.
 func (b *Broker) mergeNewest(ctx context.Context, p forward.Peek, spans []span, backlogs []*backlog, out *Peeked) error {
+	began := time.Now()
 	var ends time.Time
 	for size := 0; len(out.Entries) < p.Max && size < peekPageBytes; {
 		newest, blocking := nextNewest(backlogs)
@@ -116,7 +118,7 @@ func (b *Broker) mergeNewest(ctx context.Context, p forward.Peek, spans []span, 
 			return err
 		}
 		if ends.IsZero() {
-			ends = time.Now().Add(fillTime)
+			ends = began.Add(min(time.Since(began)+fillTime, 3*fillTime))
 		}
 	}
 	return nil

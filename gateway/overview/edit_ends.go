@@ -30,9 +30,12 @@ func (e *editor) searchBelowEnds(ctx context.Context, query *admin.MessageQuery,
 	query.PageToken = token
 
 	page, err = e.overview.peek(ctx, e.queue, query, p)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, "", err
+	}
+
+	e.limitPartitions(page)
+	switch {
 	case bounded:
 		return page, operator.EndsSeparator + encoded, dropLaterArrivals(page, encoded, query.Partition != nil)
 	case !first, len(page.Cursor) == 0, query.Newest:
