@@ -90,5 +90,6 @@
 // wire.sendMu is held while a request is sent and is taken before producer.mu; no goroutine waits
 // for it while holding another lock. topic.mu is read-locked while messages are placed on producers,
 // and write-locked while the map changes or a producer hands over. This makes the handover atomic
-// for every group. laneSessions.mu, markScan.mu, laneWrites.mu, exclusive.mu and the lock of a timeline are taken last.
+// for every group. laneSessions.mu, markScan.mu, laneWrites.mu, exclusive.mu, rotation.mu and the lock of a timeline
+// are taken last.
 package partition
