@@ -88,6 +88,7 @@ type Broker struct {
 	throttled       ownerThrottling
 	subscribing     firstSubscribes
 	listings        listings
+	peekDecodes     decodeSlots
 	stamps          stamper
 	admissions      admissions
 	bodies          *bodyDecoder
@@ -112,10 +113,11 @@ func New(o Options) (*Broker, error) {
 		ReadQuota:         o.Consumer.ReadQuota,
 		CopiesToAllQueues: o.Consumer.CopiesToAllQueues,
 
-		opts:    o,
-		queues:  queueCache{parsed: map[string]*Queue{}},
-		purged:  newCooldown(o.PurgeCooldown, o.Now),
-		deleted: newCooldown(o.DeleteCooldown, o.Now),
+		opts:        o,
+		peekDecodes: make(decodeSlots, concurrentPeekDecodes),
+		queues:      queueCache{parsed: map[string]*Queue{}},
+		purged:      newCooldown(o.PurgeCooldown, o.Now),
+		deleted:     newCooldown(o.DeleteCooldown, o.Now),
 	}
 	if err := b.createComponents(); err != nil {
 		return nil, err

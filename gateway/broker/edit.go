@@ -19,13 +19,14 @@ import (
 // after an error. For a redrive, the callback names each message's destination queue. The error is a
 // *consumer.UnmovableError only if nothing else has failed.
 func (b *Broker) Edit(ctx context.Context, action operator.Action, entries []PageEntry, target func(*operator.Message) string) (changed int, err error) {
+	targetOf := func(m *operator.Message) uint64 { return consumer.TargetOf(b.canonical(target(m))) }
 	runs := byPartition(entries)
 	counts := make([]int, len(runs))
 	rejections := make([]error, len(runs))
 	var edits errgroup.Group
 	edits.SetLimit(consumer.ConcurrentSearches)
 	for i, run := range runs {
-		e := b.editOf(action, run, target)
+		e := editOf(action, run, targetOf)
 		edits.Go(func() error {
 			o := b.dispatch(ctx, run[0].shard, &operation{kind: opEdit, edit: e})
 			if action.Moves {
@@ -49,12 +50,12 @@ func (b *Broker) Edit(ctx context.Context, action operator.Action, entries []Pag
 }
 
 // editOf returns the request that applies an action to messages of one partition.
-func (b *Broker) editOf(action operator.Action, run []PageEntry, target func(*operator.Message) string) *forward.Edit {
+func editOf(action operator.Action, run []PageEntry, target func(*operator.Message) uint64) *forward.Edit {
 	e := &forward.Edit{Action: action.Name, Partition: run[0].Message.Partition}
 	for i := range run {
 		p := forward.Pick{Offset: run[i].Message.Offset, Receives: run[i].Receives}
 		if action.Moves {
-			p.Target = consumer.TargetOf(b.canonical(target(&run[i].Message)))
+			p.Target = target(&run[i].Message)
 		}
 		e.Picks = append(e.Picks, p)
 	}

@@ -30,7 +30,28 @@ const (
 	// decompressed to that many bytes, so that compression bombs take little time.
 	peekDecodedBytes     = 8 << 20
 	peekPageDecodedBytes = 64 << 20
+	// concurrentPeekDecodes bounds the bodies that all searches decompress at once, because a search takes many
+	// partitions concurrently.
+	concurrentPeekDecodes = 8
 )
+
+// decodeSlots is a semaphore for work that decompresses bodies. That work never waits for anything else.
+type decodeSlots chan struct{}
+
+func (s decodeSlots) acquire() { s <- struct{}{} }
+func (s decodeSlots) release() { <-s }
+
+// boundedMatcher holds a slot while it matches a message.
+type boundedMatcher struct {
+	matcher consumer.Matcher
+	slots   decodeSlots
+}
+
+func (m boundedMatcher) Match(at consumer.Position, r codec.Record) (ok bool, cost int) {
+	m.slots.acquire()
+	defer m.slots.release()
+	return m.matcher.Match(at, r)
+}
 
 // Page is one page of results from a peek, which lists messages without receiving them. The gateway that owns the queue
 // builds the page, so that bodies are truncated before they cross the network.
@@ -67,6 +88,9 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 	if err != nil {
 		return nil, err
 	}
+	if matcher != nil {
+		matcher = boundedMatcher{matcher, b.peekDecodes}
+	}
 
 	if _, err := b.Catalog.AwaitClock(ctx); err != nil {
 		return nil, fmt.Errorf("%w: %w", consumer.ErrUnavailable, err)
@@ -90,6 +114,9 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 }
 
 func (b *Broker) pageOf(q *Queue, p *forward.Peek, found *consumer.Found, decoder *codec.Decoder) *Page {
+	b.peekDecodes.acquire()
+	defer b.peekDecodes.release()
+
 	page := &Page{Next: found.Next, Scanned: found.Scanned, Horizon: found.Horizon}
 	share := max(p.Share, 1)
 	var size, decoded int
