@@ -23,11 +23,11 @@ import (
 // Command runs the project's standard benchmarks.
 type Command struct {
 	cli.ServerFlags
-	Duration time.Duration `group:"load" default:"8s" help:"Duration of the measurement in each run. Runs with a distant topic server take a quarter of it."`
+	Duration time.Duration `group:"load" default:"8s" help:"Duration of the measurement in each run. Runs with a distant topic server, and those of wide, take a quarter of it."`
 	Warmup   time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before each measurement."`
 	Repeat   int           `group:"load" default:"3" help:"Number of runs of each benchmark. The tables show the median run."`
 	Messages int           `group:"load" default:"1000000" help:"Backlog size for the memory benchmark, which follows the send and cycle benchmarks; 0 skips it."`
-	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle, cycle-batch, ydb (those four with a separate topic server), single, round-trips, distance, sns, sns-filters, shards, decoded, topic-writer, topic-reader, quota, backlogs. topic-writer/PREFIX, topic-reader/PREFIX, quota/PREFIX and backlogs/PREFIX select the workloads whose names begin with PREFIX."`
+	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle, cycle-batch, ydb (those four with a separate topic server), single, round-trips, distance, sns, sns-filters, shards, wide, decoded, topic-writer, topic-reader, quota, backlogs. wide/PREFIX, topic-writer/PREFIX, topic-reader/PREFIX, quota/PREFIX and backlogs/PREFIX select the workloads whose names begin with PREFIX."`
 	Profiles string        `group:"output" type:"path" placeholder:"DIR" help:"Write the server's CPU and heap profiles to this directory. They come from an extra run that does not count."`
 
 	BacklogScale float64 `group:"load" default:"1" help:"Factor for the sizes of the backlogs in the benchmarks backlogs, decoded and topic-reader, from 0.01 to 100."`
@@ -84,6 +84,7 @@ func (c *Command) benchmarks() (all []benchmark) {
 		benchmark{"sns", c.fanOut},
 		benchmark{"sns-filters", c.filters},
 		benchmark{"shards", c.shards},
+		benchmark{"wide", c.wide},
 		benchmark{"decoded", c.decoded},
 		benchmark{"topic-writer", c.topicWriters},
 		benchmark{"topic-reader", c.topicReaders},
@@ -115,6 +116,12 @@ func (c *Command) checkOnly() error {
 		}
 		if strings.HasPrefix(only, readersPrefix) {
 			if err := checkReadersSelection(only); err != nil {
+				return err
+			}
+			continue
+		}
+		if strings.HasPrefix(only, widePrefix) {
+			if err := checkWideSelection(only); err != nil {
 				return err
 			}
 			continue

@@ -13,6 +13,9 @@ import (
 	"sqsgate/cmd/sqsload/report"
 )
 
+// fifoRateOff lifts the limit on the messages per second of a FIFO partition, so that the gateway itself is measured.
+const fifoRateOff = "--fifo-messages-per-second-per-partition=1000000"
+
 // shards measures each gateway's CPU time on one busy queue. The rows take turns, so that a change in
 // the machine's speed affects all of them.
 func (c *Command) shards(ctx context.Context, s *cli.Streams, b *report.Bench) error {
@@ -46,7 +49,7 @@ func (c *Command) measureGateways(ctx context.Context, s *cli.Streams, row *repo
 	secret := rand.Text()
 	var o load.Options
 	for i := range gateways {
-		g, startErr := topics.StartGateway(ctx, "--peer-secret="+secret, "--fifo-messages-per-second-per-partition=1000000")
+		g, startErr := topics.StartGateway(ctx, "--peer-secret="+secret, fifoRateOff)
 		if startErr != nil {
 			return startErr
 		}
