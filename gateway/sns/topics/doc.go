@@ -16,7 +16,7 @@
 // latest changes.
 //
 // One goroutine (service.go) starts the consumers. It runs only while there are subscriptions. Another runs while
-// subscriptions are being tidied. Service.mu guards the maps of running deliveries, and is not held during I/O. Service.targets serializes the subscription changes that
-// could create a delivery loop. No lock is taken while queues.mu is held, and only the catalog's
-// while index.mu is held.
+// subscriptions are being tidied. Service.mu guards the maps of running deliveries, and is not held during I/O.
+// Service.targets serializes the subscription changes that could create a delivery loop. No lock is taken while queues.mu
+// is held, and only the catalog's while index.mu is held.
 package topics

@@ -10,11 +10,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsgate/consumer"
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/declare"
 	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testfault"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
@@ -231,17 +233,22 @@ func TestChangeThatLeavesASubscriptionDeniedIsNoNewDenial(t *testing.T) {
 func TestRestartChangesNoVerdictBehindABacklog(t *testing.T) {
 	t.Parallel()
 	byPolicy := func(d *deployment) { d.setPolicy(denyDeliveries()) }
+	byCall := func(d *deployment) { d.setPolicy(allowDeliveries()) }
+	unrecorded := func(d *deployment) {
+		byPolicy(d)
+		d.forgetDenials()
+	}
 	for name, c := range map[string]struct {
 		policy     func() []string
 		deny, lift func(*deployment)
 		also       []string
 	}{
-		"call":        {policy: allowed, deny: byPolicy, lift: func(d *deployment) { d.setPolicy(allowDeliveries()) }},
+		"call":        {policy: allowed, deny: byPolicy, lift: byCall},
 		"file":        {policy: allowed, deny: byPolicy, lift: func(d *deployment) { d.restartWithPolicy(allowDeliveries()) }, also: []string{"early"}},
 		"mode":        {policy: allowed, deny: byPolicy, lift: func(d *deployment) { d.restart("off") }},
 		"tags":        {policy: allowedUnlessTagged, deny: func(d *deployment) { d.tag("closed") }, lift: func(d *deployment) { d.untag("closed") }},
 		"date":        {policy: deniedBetween(65, 120), deny: func(*deployment) {}, lift: func(*deployment) { testcheck.Elapse(10 * time.Second) }},
-		"lost record": {policy: allowed, deny: func(d *deployment) { byPolicy(d); d.forgetDenials() }, lift: func(d *deployment) { d.setPolicy(allowDeliveries()) }},
+		"lost record": {policy: allowed, deny: unrecorded, lift: byCall},
 	} {
 		t.Run(name, func(t *testing.T) {
 			deploy(t, "enforce", c.policy, func(d *deployment) {
@@ -347,5 +354,84 @@ func TestEndOfABriefDenialCostsNoRoundTrip(t *testing.T) {
 			t.Errorf("the end of a brief denial took %v, and another change %v", took, usual)
 		}
 		d.wantNoRecord()
+	})
+}
+
+func TestBacklogOfASplitTopicOutlastsADenial(t *testing.T) {
+	t.Parallel()
+	deploy(t, "deny", allowed, func(d *deployment) {
+		restore := d.RejectWriteSessions("q")
+		split := func(partition int64) {
+			testcheck.Must(t, d.Control.Split(teststack.StateRoot+"/sns/t", partition))
+			testcheck.Elapse(time.Second)
+		}
+		d.publish("0", "1")
+		split(0)
+		d.publish("2", "3")
+		d.setPolicy(denyDeliveries())
+		d.publish("denied")
+		split(1)
+		split(2)
+		d.publish("denied too")
+		testcheck.Elapse(time.Minute)
+		d.restart("deny")
+
+		restore()
+		d.setPolicy(allowDeliveries())
+		testcheck.Elapse(afterAttempt)
+		if got := slices.Sorted(slices.Values(d.Drain("q"))); !slices.Equal(got, teststack.Numbers(0, 4)) {
+			t.Errorf("the queue has got %q", got)
+		}
+		d.wantNoRecord()
+	})
+}
+
+func TestBacklogOutlastsADenialThatANewQueueOnThePathBegins(t *testing.T) {
+	t.Parallel()
+	inEnforcingModes(t, func(t *testing.T, s *teststack.Stack, _ string) {
+		s.StoreQueue("q@billing", allowDeliveries())
+		restore := publishBacklog(s, "q@billing")
+		_, _, err := s.Catalog.Create(t.Context(), catalog.CreateRequest{Name: "q", Attributes: teststack.Attributes{"Policy": teststack.Policy(denyDeliveries())}})
+		testcheck.Must(t, err)
+		testcheck.Elapse(afterAttempt)
+		restore()
+		testcheck.Elapse(time.Minute)
+		wantWaiting(s, "q@billing", 3)
+	})
+}
+
+func TestPastDenialCoversNoMessageAfterTheClockIsSetBack(t *testing.T) {
+	t.Parallel()
+	var server testfault.Clock
+	opts := teststack.WithPolicies(t, "deny")
+	opts.Server = func(o *topicd.Options) { o.Clock = &server }
+	opts.Consumer = func(o *consumer.Options) { o.CheckClock = true }
+	teststack.Run(t, opts, func(_ *testing.T, s *teststack.Stack) {
+		s.StoreQueue("q", allowDeliveries())
+		restore := publishBacklog(s, "q")
+		topic := s.CreateSNSTopic("t", nil)
+		s.StoreQueue("q", denyDeliveries())
+		s.Publish(topic, "denied")
+		testcheck.Elapse(10 * time.Minute)
+		s.StoreQueue("q", allowDeliveries())
+		testcheck.Elapse(time.Minute)
+
+		server.Set(-5 * time.Minute)
+		s.Publish(topic, "allowed")
+		testcheck.Elapse(10 * time.Minute)
+		restore()
+		testcheck.Elapse(afterAttempt)
+		s.WantDeliveries("t", "q", 4, 0, 0, 1)
+	})
+}
+
+func TestDenialsAreHidden(t *testing.T) {
+	t.Parallel()
+	deploy(t, "deny", func() []string { return []string{denyDeliveries()} }, func(d *deployment) {
+		arn := teststack.TopicARNPrefix + "t:" + d.SubscribeRaw(d.CreateSNSTopic("t", nil), "q").ID
+		if keys := d.CallSNS("GetSubscriptionAttributes", "SubscriptionArn", arn).Texts["key"]; slices.Contains(keys, "YdbDenials") {
+			t.Errorf("the attributes are %q", keys)
+		}
+		d.WantSNS(d.SNSRequest("SetSubscriptionAttributes", "SubscriptionArn", arn, "AttributeName", "YdbDenials", "AttributeValue", ""), "400 InvalidParameter")
 	})
 }
