@@ -31,7 +31,8 @@ type assignment struct {
 	progress int64     // the memory of all finished messages
 	toCommit []fetched // finished messages whose commit is not sent yet
 	// claimed is the number of messages at the start of queue that the application is working on.
-	claimed int
+	claimed   int
+	claimedAt time.Time
 	// decoded has the results for the first messages of queue, because the SDK's data can be read only once. Only the
 	// goroutine that has claimed the messages uses it, without the mutex.
 	decoded []decoded

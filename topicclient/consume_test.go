@@ -105,6 +105,28 @@ func TestFailingHandlerHoldsUpOnlyItsPartition(t *testing.T) {
 	})
 }
 
+func TestHangingHandlerHoldsUpOtherPartitionsForAMinuteAtMost(t *testing.T) {
+	t.Parallel()
+	runEvents(t, topicd.Options{}, 2, func(t *testing.T, e events) {
+		var done tally
+		e.consume(e.open(topicclient.ReaderOptions{BufferBytes: 200_000}), topicclient.ConsumeOptions{Handler: func(_ context.Context, batch []topicclient.Received) error {
+			if batch[0].Partition == 0 && batch[0].Offset == 0 {
+				testcheck.Sleep(2 * time.Minute)
+			}
+			done.add(batch...)
+			return nil
+		}})
+		e.fill(1, 1, 10_000)
+		testcheck.Elapse(time.Second)
+		e.fill(1, 199, 10_000)
+		e.write(1, "other")
+		testcheck.Elapse(65 * time.Second)
+		done.wantEachOnce(t, 1)
+		testcheck.Elapse(2 * time.Minute)
+		done.wantEachOnce(t, 201)
+	})
+}
+
 // The server's first response fills the buffer with one partition, whose messages take minutes.
 func TestSlowPartitionDoesNotStarveTheOthers(t *testing.T) {
 	t.Parallel()

@@ -108,6 +108,21 @@ func TestReaderWithoutALoopHandsOver(t *testing.T) {
 	})
 }
 
+func TestReaderClosesAtOnceAfterItIsOpened(t *testing.T) {
+	t.Parallel()
+	runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
+		e.write(0, "a")
+		began := time.Now()
+		for range 100 {
+			e.close(e.open(topicclient.ReaderOptions{}))
+		}
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("opening and closing took %v", took)
+		}
+		e.wantUnread(topicclient.ReaderOptions{}, "a")
+	})
+}
+
 func TestUnacknowledgedCommitsEndTheSession(t *testing.T) {
 	t.Parallel()
 	runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {

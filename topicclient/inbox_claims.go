@@ -101,6 +101,7 @@ func (in *inbox) rotate(now time.Time, a *assignment) {
 
 func (in *inbox) claim(a *assignment, maxMessages int) claim {
 	a.claimed = min(len(a.queue), maxMessages)
+	a.claimedAt = time.Now()
 	in.busy[a.partition] = true
 	return claim{assignment: a, entries: a.queue[:a.claimed]}
 }

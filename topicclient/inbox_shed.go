@@ -6,6 +6,9 @@ import "time"
 // buffer. What a slow partition keeps must also last that long.
 const shedAfter = 5 * time.Second
 
+// stuckAfter is how long a call of a handler may take before it counts as failing.
+const stuckAfter = time.Minute
+
 // shed makes room in a full buffer for the partitions whose handlers have nothing to do, and returns the partitions
 // that lose messages for that. The server has one flow control for all partitions, so the only way past the messages of
 // a partition that is held up is to discard them, and to read them again in the next session.
@@ -23,7 +26,7 @@ func (in *inbox) shed() (partitions []int64) {
 			continue
 		}
 		open++
-		failing = failing || a.failures > 0
+		failing = failing || a.failing()
 		if len(a.queue) == 0 && !a.ended() && !a.truncated && !a.blocked() {
 			idle = true
 			starved = starved || in.hasUnread(a)
@@ -36,7 +39,7 @@ func (in *inbox) shed() (partitions []int64) {
 			continue
 		}
 		// An idle partition may just have no messages. Only a failure, which can last, is worth finding that out.
-		heldUp := failing && (a.failures > 0 || a.blocked())
+		heldUp := failing && (a.failing() || a.blocked())
 		if worthwhile := (idle && heldUp) || (starved && a.outlasts(share)); !worthwhile {
 			continue
 		}
@@ -56,6 +59,11 @@ func (in *inbox) hasUnread(a *assignment) bool {
 	offset, wasSilent := in.silentAt[a.partition]
 	stillSilent := wasSilent && offset == a.received
 	return len(a.inSDK) > 0 || (a.received < a.endAtStart && !stillSilent)
+}
+
+// failing reports whether the partition's handler returns errors, or does not return.
+func (a *assignment) failing() bool {
+	return a.failures > 0 || (a.claimed > 0 && time.Since(a.claimedAt) >= stuckAfter)
 }
 
 // outlasts reports whether messages of the given memory take the partition longer than shedAfter, at its recent rate.

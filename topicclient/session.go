@@ -86,9 +86,7 @@ func (r *Reader) serve(ctx context.Context, session *topicreader.Reader) error {
 		stop(nil)
 		<-pumped
 		r.inbox.noteSessionEnd()
-		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), topicapi.ResponseTimeout)
-		defer cancel()
-		_ = session.Close(closing) // The session ends in any case, and Reader.Close reports the missing commits.
+		closeSession(session)
 	}()
 
 	for {
@@ -109,6 +107,17 @@ func (r *Reader) serve(ctx context.Context, session *topicreader.Reader) error {
 		retry.Wait(serving, interval, nil)
 		retry.Wait(serving, wait, r.inbox.wakeSession)
 	}
+}
+
+func closeSession(session *topicreader.Reader) {
+	// If the SDK's reader is closed just as it begins to connect, its Close blocks until the context ends.
+	connecting, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_ = session.WaitInit(connecting) // After a failure, the SDK is past that point too.
+
+	closing, cancel := context.WithTimeout(context.Background(), topicapi.ResponseTimeout)
+	defer cancel()
+	_ = session.Close(closing) // Reader.Close reports the missing commits.
 }
 
 // pump moves messages from the SDK to the inbox.
