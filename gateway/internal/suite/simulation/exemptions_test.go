@@ -41,6 +41,8 @@ const (
 	lateRetry exemption = "D12 | A retry is stored, as in D1 or D9, within the last five seconds of the original's deduplication window. | Both messages are delivered, also by the topic's other queues."
 	// A retry may be a new message if the journal was dropped after the first send began.
 	forgottenIDs exemption = "D4a | An operator drops a journal. | The gateway forgets the deduplication IDs in that journal, so a retried send can be delivered again."
+	// In a round, the clients do not repeat such a request after a restart.
+	editedIDs exemption = "D4b | An operator deletes or moves a message, and the gateway restarts. | The message's deduplication ID can be forgotten."
 	// A delete may be rejected if a journal was dropped during the request or just before it.
 	forgottenHandles exemption = "G3 | An operator drops a journal. | The receipt handles of the messages that the journal tracked become invalid."
 	// If nothing else is counted, the delayed count has no upper bound. It includes publications that will not be delivered.
@@ -58,7 +60,7 @@ func (exemption) covers(condition bool) bool { return condition }
 
 func TestExemptionsAreDocumented(t *testing.T) {
 	for file, exemptions := range map[string][]exemption{
-		"docs/edge-cases.md": {lostForward, estimatedCounts, laggingCounts, recountedOutcomes, staleSettings, ownMessageID, stalledAcrossPurge, missedPurge, twoGroups, lateRetry, forgottenIDs, forgottenHandles, clockBehind},
+		"docs/edge-cases.md": {lostForward, estimatedCounts, laggingCounts, recountedOutcomes, staleSettings, ownMessageID, stalledAcrossPurge, missedPurge, twoGroups, lateRetry, forgottenIDs, editedIDs, forgottenHandles, clockBehind},
 		"docs/guarantees.md": {mayTakeEffect, lostReceive, pendingPublications},
 		"docs/sns.md":        {removedWhileDenied},
 	} {

@@ -1,6 +1,7 @@
 package simulation_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -13,18 +14,21 @@ import (
 )
 
 func snsCall(action string, params ...string) roundCall {
-	return roundCall{name: sns.ActionPrefix + action, send: func(r *round) error { return r.requestSNS(action, params...) }}
-}
-
-// subscriptionCall is like snsCall for an action on the subscription of jobs.
-func subscriptionCall(action string, params ...string) roundCall {
 	return roundCall{name: sns.ActionPrefix + action, send: func(r *round) error {
-		return r.requestSNS(action, append([]string{"SubscriptionArn", r.subscription.arn}, params...)...)
+		_, err := r.requestSNS(action, params...)
+		return err
 	}}
 }
 
-// removing marks a call that removes the subscription. Its client retries, as the manual advises.
-func (c roundCall) removing() roundCall {
+// subscriptionCall is like snsCall for an action on the subscription of a queue.
+func subscriptionCall(queue, action string, params ...string) roundCall {
+	return roundCall{name: sns.ActionPrefix + action, send: func(r *round) error {
+		return snsCall(action, append([]string{"SubscriptionArn", r.subscriptionOf(queue).arn}, params...)...).send(r)
+	}}
+}
+
+// retried returns a call whose client retries, as the manual advises for the removal of a subscription.
+func (c roundCall) retried() roundCall {
 	send := c.send
 	c.send = func(r *round) (err error) {
 		for range 3 {
@@ -35,53 +39,127 @@ func (c roundCall) removing() roundCall {
 		}
 		return err
 	}
+	return c
+}
 
-	return c.withEffect(func(r *round) {
-		r.subscription.kinds = nil
-		for _, m := range r.messages {
-			if m.published && removedWhileDenied.covers(r.subscription.unreachable) {
-				m.own.least = 0
+// createTopicCall returns a call that creates an SNS topic. If it has attributes, the first one must be YdbTopic.
+func createTopicCall(name string, attributes ...string) roundCall {
+	return snsCall("CreateTopic", teststack.CreateTopicParams(name, attributes...)...).withEffect(func(r *round) {
+		log := r.logFor(name)
+		if len(attributes) > 0 {
+			log = r.logFor(attributes[1])
+		}
+		log.trimmed = log.trimmed || slices.Contains(attributes, api.AttrTopicRetention)
+		r.topics[name] = log
+	})
+}
+
+func deleteTopicCall(name string) roundCall {
+	return snsCall("DeleteTopic", "TopicArn", teststack.TopicARNPrefix+name).retried().withEffect(func(r *round) {
+		r.removeSubscriptions(func(s *roundSubscription) bool { return s.topic == name })
+		r.noteIDsCleared(name)
+		delete(r.topics, name)
+	})
+}
+
+func subscribeCall(topic, queue string, attributes ...string) roundCall {
+	return roundCall{name: "sns:Subscribe", send: func(r *round) error {
+		got, err := r.requestSNS("Subscribe", teststack.SubscribeParams(topic, queue, attributes...)...)
+		if err == nil && r.subscriptionOf(queue).arn == "" {
+			s := &roundSubscription{arn: got.Text("SubscriptionArn"), topic: topic, queue: queue}
+			r.subscriptions = append(r.subscriptions, s)
+			r.noteSubscriptionAttributes(s, attributes...)
+		}
+		return err
+	}}
+}
+
+func subscribeJobsCall() roundCall {
+	return deferred("sns:Subscribe jobs", func(r *round) roundCall {
+		attributes := []string{sns.AttrFilterPolicy, policyOf(simKinds[:1]), sns.AttrRaw, fmt.Sprint(r.has(rawDelivery))}
+		if r.has(keepsDenied) {
+			attributes = append(attributes, sns.AttrRedrivePolicy, teststack.SubscriptionRedrivePolicy(r.undelivered))
+		}
+		return subscribeCall(r.topic, r.jobs, attributes...)
+	})
+}
+
+func (n roundNames) subscribeAuditCall() roundCall {
+	return subscribeCall(n.feed, n.audit, sns.AttrFilterPolicy, policyOf(simKinds[:2]), sns.AttrRaw, "true")
+}
+
+func unsubscribeCall(queue string) roundCall {
+	return subscriptionCall(queue, "Unsubscribe").retried().withEffect(func(r *round) {
+		r.removeSubscriptions(func(s *roundSubscription) bool { return s.queue == queue })
+	})
+}
+
+func setSubscriptionCall(queue, name, value string) roundCall {
+	return subscriptionCall(queue, "SetSubscriptionAttributes", "AttributeName", name, "AttributeValue", value).variant(name).
+		withEffect(func(r *round) { r.noteSubscriptionAttributes(r.subscriptionOf(queue), name, value) })
+}
+
+// noteSubscriptionAttributes records the attributes that decide what a subscription delivers. pairs has names and values.
+func (r *round) noteSubscriptionAttributes(s *roundSubscription, pairs ...string) {
+	for pair := range slices.Chunk(pairs, 2) {
+		switch name, value := pair[0], pair[1]; name {
+		case sns.AttrFilterPolicy:
+			var policy struct{ Kind []string }
+			s.filtered = value != ""
+			if s.filtered {
+				testcheck.Must(r.T, json.Unmarshal([]byte(value), &policy))
+			}
+			s.kinds = policy.Kind
+		case sns.AttrFilterPolicyScope: // No body matches.
+			s.kinds = nil
+		case sns.AttrRaw:
+			s.raw = value == "true"
+		case sns.AttrRedrivePolicy:
+			s.deadLetters, _ = r.parseRedrivePolicy(value)
+			if q := r.queues[s.queue]; q != nil && q.denies {
+				r.divert(s)
 			}
 		}
+	}
+}
+
+// publishMeanwhile publishes between two calls.
+func publishMeanwhile() roundCall {
+	return act("publish", func(r *round) {
+		r.publishEachKind()
+		testcheck.Sleep(roundDelivery)
 	})
 }
 
 func topicCalls(n roundNames) []roundCall {
 	arn := teststack.TopicARNPrefix + n.topic
 	tag := snsCall("TagResource", "ResourceArn", arn, "Tags.member.1.Key", "team", "Tags.member.1.Value", "shop")
-	permit := snsCall("AddPermission", "TopicArn", arn, "Label", "shop", "AWSAccountId.member.1", "111122223333", "ActionName.member.1", "Publish")
-	mirror := "mirror" + n.suffix
+	permit := func(label string) roundCall {
+		return snsCall("AddPermission", "TopicArn", arn, "Label", label, "AWSAccountId.member.1", "111122223333", "ActionName.member.1", "Publish")
+	}
 
-	return []roundCall{
-		snsCall("CreateTopic", teststack.CreateTopicParams(mirror, sns.AttrYdbTopic, n.jobs, api.AttrTopicRetention, "1")...).variant("on the queue's topic").
-			withUndo(func(r *round) { r.CallSNS("DeleteTopic", "TopicArn", teststack.TopicARNPrefix+mirror) }),
-		snsCall("DeleteTopic", "TopicArn", arn).removing(),
+	calls := []roundCall{
+		createTopicCall("mirror"+n.suffix, sns.AttrYdbTopic, n.jobs, api.AttrTopicRetention, "1").variant("on the queue's topic"),
+		deleteTopicCall(n.topic),
+		inTurn("sns:DeleteTopic and back", deleteTopicCall(n.topic), createTopicCall(n.topic), subscribeJobsCall()),
+		inTurn("sns:DeleteTopic feed and back", deleteTopicCall(n.feed), createTopicCall(n.feed, sns.AttrYdbTopic, n.jobs), n.subscribeAuditCall()).needing(shared),
+	}
+	return append(calls, mild(
 		snsCall("GetTopicAttributes", "TopicArn", arn),
 		snsCall("ListTopics"),
 		snsCall("ListTagsForResource", "ResourceArn", arn),
 		tag,
-		snsCall("UntagResource", "ResourceArn", arn, "TagKeys.member.1", "team").after(tag),
-		permit,
-		snsCall("RemovePermission", "TopicArn", arn, "Label", "shop").after(permit),
-		{name: "sns:Publish", send: func(r *round) error {
-			r.publishEachKind()
-			return nil
-		}},
-		{name: "sns:PublishBatch", send: func(r *round) error {
-			r.publish(shape{kind: simKinds[0]}, r.publishInBatch)
-			return nil
-		}},
-	}
-}
-
-// publishInBatch publishes a message, given the parameters of a Publish request, as the only entry of a batch.
-func (r *round) publishInBatch(in []string) error {
-	const prefix = "PublishBatchRequestEntries.member.1."
-	params := []string{"TopicArn", teststack.TopicARNPrefix + r.topic, prefix + "Id", "only"}
-	for pair := range slices.Chunk(in, 2) {
-		params = append(params, prefix+pair[0], pair[1])
-	}
-	return r.requestSNS("PublishBatch", params...)
+		inTurn("sns:UntagResource", tag, snsCall("UntagResource", "ResourceArn", arn, "TagKeys.member.1", "team")),
+		permit("billing"),
+		inTurn("sns:RemovePermission", permit("shop"), snsCall("RemovePermission", "TopicArn", arn, "Label", "shop")),
+		act("sns:Publish", (*round).publishEachKind),
+		act("sns:PublishBatch", func(r *round) { r.publish(r.newBatch("published.", roundBatch)...) }),
+		subscriptionCall(n.jobs, "GetSubscriptionAttributes"),
+		snsCall("ListSubscriptions"),
+		snsCall("ListSubscriptionsByTopic", "TopicArn", arn),
+		setSubscriptionCall(n.jobs, sns.AttrDeliveryPolicy, `{"healthyRetryPolicy":{"numRetries":0}}`),
+		setSubscriptionCall(n.jobs, api.AttrRetention, seconds(time.Hour)),
+	)...)
 }
 
 func topicAttributeCalls(n roundNames) []roundCall {
@@ -90,15 +168,13 @@ func topicAttributeCalls(n roundNames) []roundCall {
 	}
 
 	calls := []roundCall{
-		set(sns.AttrMaximumMessageSize, fmt.Sprint(api.MinMessageBytes)),
 		set(sns.AttrDisplayName, "Events"),
-		set(sns.AttrPolicy, teststack.Policy(teststack.Statement("Deny", teststack.AnyPrincipal, "sns:Publish", `"Resource":"*"`))),
 		set(sns.AttrDeliveryPolicy, `{"http":{"defaultHealthyRetryPolicy":{"numRetries":0}}}`),
 		set("KmsMasterKeyId", "alias/key"),
 		set("SignatureVersion", "2"),
 		set("TracingConfig", "Active"),
 		set(api.AttrMinActivePartitions, "4"),
-		set(api.AttrMaxActivePartitions, "1"),
+		set(api.AttrMaxActivePartitions, "4"),
 		set(api.AttrPartitionWriteSpeedBytes, "131072"),
 		set(api.AttrTopicRetention, "1"),
 		set(sns.AttrFifoTopic, fmt.Sprint(!n.fifo)).alwaysRefused(),
@@ -106,48 +182,54 @@ func topicAttributeCalls(n roundNames) []roundCall {
 		set(api.AttrDefaultGroup, api.GroupSingle).alwaysRefused(),
 	}
 	if n.fifo {
-		calls = append(calls, set(sns.AttrContentBased, "true"), set(sns.AttrThroughputScope, "MessageGroup"))
+		byContent := set(sns.AttrContentBased, "true")
+		publishByContent := act("publish without IDs", func(r *round) { r.publish(withoutIDs(r.newBatch("published.", 3))...) })
+		calls = append(calls, inTurn(byContent.name, byContent, publishByContent), set(sns.AttrThroughputScope, "MessageGroup"))
 	}
-	return calls
+	return append(mild(calls...),
+		set(sns.AttrMaximumMessageSize, fmt.Sprint(api.MinMessageBytes)),
+		set(sns.AttrPolicy, teststack.Policy(teststack.Statement("Deny", teststack.AnyPrincipal, "sns:Publish", `"Resource":"*"`))),
+	)
 }
 
 func subscriptionCalls(n roundNames) []roundCall {
-	set := func(name, value string) roundCall {
-		return subscriptionCall("SetSubscriptionAttributes", "AttributeName", name, "AttributeValue", value).variant(name)
+	set := func(name, value string) roundCall { return setSubscriptionCall(n.jobs, name, value) }
+	// otherFilter returns a filter that matches what the subscription's present one excludes, and the reverse.
+	otherFilter := func(s *roundSubscription) string {
+		if slices.Contains(s.kinds, simKinds[0]) {
+			return policyOf(simKinds[1:])
+		}
+		return policyOf(simKinds[:1])
 	}
-	matching := func(kinds []string) func(*round) {
-		return func(r *round) { r.subscription.kinds = kinds }
+	refilter := func(queue string) roundCall {
+		return deferred(setSubscription+sns.AttrFilterPolicy, func(r *round) roundCall {
+			return setSubscriptionCall(queue, sns.AttrFilterPolicy, otherFilter(r.subscriptionOf(queue)))
+		})
 	}
-	others := simKinds[1:]
-	refilter := set(sns.AttrFilterPolicy, policyOf(others)).withEffect(matching(others))
-	publishRefiltered := roundCall{send: func(r *round) error {
-		refilter.effect(r)
-		r.publishEachKind()
-		return nil
+	declareFilter := roundCall{name: "declare a filter", send: func(r *round) error {
+		filter := otherFilter(r.subscriptionOf(n.jobs))
+		subscription := declared.Subscription{Queue: n.jobs, Attributes: teststack.Attributes{sns.AttrFilterPolicy: filter}}
+		err := r.TryDeclare(teststack.Declarations{Topics: []declared.Topic{{Name: n.topic, Subscriptions: []declared.Subscription{subscription}}}})
+		if err == nil {
+			r.noteSubscriptionAttributes(r.subscriptionOf(n.jobs), sns.AttrFilterPolicy, filter)
+		}
+		return err
 	}}
 
 	return []roundCall{
-		snsCall("Subscribe", teststack.SubscribeParams(n.topic, n.parking, sns.AttrFilterPolicy, policyOf([]string{"none"}), api.AttrRetention, "60")...),
-		subscriptionCall("Unsubscribe").removing(),
-		subscriptionCall("GetSubscriptionAttributes"),
-		snsCall("ListSubscriptions"),
-		snsCall("ListSubscriptionsByTopic", "TopicArn", teststack.TopicARNPrefix+n.topic),
+		subscribeCall(n.topic, n.parking, sns.AttrFilterPolicy, policyOf(simKinds[1:]), api.AttrRetention, "60"),
+		unsubscribeCall(n.jobs),
+		unsubscribeCall(n.archive).variant("archive"),
+		inTurn("sns:Unsubscribe and back", unsubscribeCall(n.jobs), publishMeanwhile(), subscribeJobsCall()),
 
-		refilter,
-		set(sns.AttrFilterPolicy, "").variant("changed and removed").after(publishRefiltered).after(refilter).withEffect(matching(simKinds)),
-		set(sns.AttrFilterPolicyScope, "MessageBody").withEffect(matching(nil)),
+		refilter(n.jobs),
+		refilter(n.archive).variant("of archive"),
+		inTurn(setSubscription+"FilterPolicy changed and removed", refilter(n.jobs), publishMeanwhile(), set(sns.AttrFilterPolicy, "")),
+		atOnce(setSubscription+"FilterPolicy and RawMessageDelivery at once", set(sns.AttrFilterPolicy, policyOf(simKinds[1:])), set(sns.AttrRaw, "false")).needing(rawDelivery),
+		declareFilter,
+		set(sns.AttrFilterPolicyScope, "MessageBody"),
 		set(sns.AttrRedrivePolicy, teststack.SubscriptionRedrivePolicy(n.undelivered)),
 		set(sns.AttrRedrivePolicy, "").variant("removed"),
-		set(sns.AttrDeliveryPolicy, `{"healthyRetryPolicy":{"numRetries":0}}`),
-		set(api.AttrRetention, seconds(roundShortPeriod)),
-		{
-			name:   "sns:SetSubscriptionAttributes " + sns.AttrRaw,
-			send:   func(r *round) error { return set(sns.AttrRaw, fmt.Sprint(!r.subscription.raw)).send(r) },
-			effect: func(r *round) { r.subscription.raw = !r.subscription.raw },
-		},
-		{name: "declare a filter", effect: matching(others), send: func(r *round) error {
-			subscription := declared.Subscription{Queue: n.jobs, Attributes: teststack.Attributes{sns.AttrFilterPolicy: policyOf(others)}}
-			return r.TryDeclare(teststack.Declarations{Topics: []declared.Topic{{Name: n.topic, Subscriptions: []declared.Subscription{subscription}}}})
-		}},
+		deferred(setSubscription+sns.AttrRaw, func(r *round) roundCall { return set(sns.AttrRaw, fmt.Sprint(!r.subscriptionOf(n.jobs).raw)) }),
 	}
 }

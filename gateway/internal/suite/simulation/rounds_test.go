@@ -2,235 +2,183 @@ package simulation_test
 
 import (
 	"fmt"
-	"slices"
+	"runtime/debug"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"sqsgate/gateway/api"
-	"sqsgate/gateway/sns"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testfault"
-	"sqsgate/internal/testing/testserver"
-	"sqsgate/internal/testing/teststack"
-	"sqsgate/topicd"
 )
 
 const (
-	// roundsCycle is how many consecutive seeds together make every call in every state, on both types of queue.
-	roundsCycle = 200
-	// roundsQuickSeeds is the number of seeds in a run with -short. They cover both types of queue.
-	roundsQuickSeeds = 2
-
 	// roundRetentionEvery is the interval at which the topic server applies retention.
 	roundRetentionEvery = 5 * time.Second
-	// roundMaxReceives is the maxReceiveCount of the redrive policies.
-	roundMaxReceives = 2
+	// roundRepetitions is how often a round with the trait repeated makes its call. It exceeds the filters that a
+	// subscription remembers.
+	roundRepetitions = 40
 )
 
-// TestRounds checks that no call breaks this rule:
+// TestRounds checks that no call breaks these rules:
 //
-//	Each acknowledged message is delivered, in its group's order, by every queue that it was owed to when it was
-//	acknowledged. Without faults, it is handled only once. Only an order to delete it, or expiry as on AWS, ends that
-//	debt. A call that cannot keep the rule is refused, and says why.
+//  1. Each acknowledged message is delivered by every queue that owes it, in its group's order, with its group and
+//     attributes. Only an order to delete it, or expiry as on AWS, ends that debt. A call that cannot keep the rule is
+//     refused, and says why.
+//  2. Nothing else is delivered.
+//  3. Nothing else is kept, and a message that is not owed never makes another one wait.
 //
-// A round starts one gateway, holds messages in one state (rounds_states_test.go), makes one call
-// (rounds_calls_test.go), and lets the workers finish. A ledger records what the queues owe (rounds_ledger_test.go).
-// Rounds inject no faults, so a seed always has the same result.
+// A round holds messages in one state (rounds_states_test.go), makes one call (rounds_calls*_test.go), and lets the
+// workers finish. Its traits vary the setup (rounds_plans_test.go). A model of the queues and subscriptions
+// (rounds_model_test.go) says what is owed, a ledger checks the first two rules (rounds_ledger_test.go), and
+// rounds_leftovers_test.go checks the third. Nothing in a round happens at random, so a seed always has the same result.
 //
-// Each seed plays the riskiest calls of each state, and its share of all other pairs. To make one call in every
-// state, use -run TestRounds///Unsubscribe -sim.seeds 200.
+// To make one call in every state, use -run TestRounds///Unsubscribe -sim.seeds 200.
 func TestRounds(t *testing.T) {
 	seeds := *simSeeds
 	if testing.Short() && seeds == simDefaultSeeds {
 		seeds = roundsQuickSeeds
 	}
 
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // A round has a small heap, which would be collected very often.
 	for seed := *simFirst; seed < *simFirst+uint64(seeds); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			for _, p := range plansOf(seed) {
-				t.Run(p.state.name+"/"+p.call.name, func(t *testing.T) {
+				t.Run(p.name(), func(t *testing.T) {
 					events := testfault.RecordEvents(t)
-					synctest.Test(t, func(t *testing.T) { newRound(t, seed, p, events).play() })
+					synctest.Test(t, func(t *testing.T) { newRound(t, p, events).play() })
 				})
 			}
 		})
 	}
 }
 
-// roundNames are the queues and the SNS topic of a round, which are all of one type. Clients send to jobs, which also
-// subscribes to the topic. Its dead-letter queue is dead, whose own dead-letter queue is parking. The subscription may
-// have the dead-letter queue undelivered. Only some rounds have the sibling, which shares the YDB topic of jobs.
+// roundNames are the queues and SNS topics of a round, which are all of one type. An arrow leads to a dead-letter queue.
+//
+//	topic ─┬─ subscription ──────────────── archive
+//	       └─ subscription ─┐  → undelivered
+//	senders and writers ────┴─ YDB topic ─┬─ jobs → dead → parking
+//	                                      ├─ sibling → rejected
+//	                                      ├─ feed ── subscription ── audit
+//	                                      └─ reader
+//
+// The last three lines exist only with the trait shared. The reader is a consumer that topicclient reads.
 type roundNames struct {
-	jobs, dead, parking, undelivered, sibling, topic string
+	jobs, dead, parking, undelivered, archive, topic string
+	sibling, rejected, feed, audit, reader           string
 
 	suffix string
 	fifo   bool
 }
 
 func newRoundNames(fifo bool) roundNames {
-	suffix := ""
+	s := ""
 	if fifo {
-		suffix = ".fifo"
+		s = ".fifo"
 	}
 	return roundNames{
-		jobs: "jobs" + suffix, dead: "dead" + suffix, parking: "parking" + suffix, undelivered: "undelivered" + suffix,
-		sibling: "jobs" + suffix + "@sibling" + suffix, topic: "events" + suffix, suffix: suffix, fifo: fifo,
+		jobs: "jobs" + s, dead: "dead" + s, parking: "parking" + s, undelivered: "undelivered" + s, archive: "archive" + s, topic: "events" + s,
+		sibling: "jobs" + s + "@sibling" + s, rejected: "rejected" + s, feed: "feed" + s, audit: "audit" + s, reader: "jobs" + s + "@" + roundConsumer,
+		suffix: s, fifo: fifo,
 	}
 }
 
-// roundPlan is what a round does.
-type roundPlan struct {
-	roundNames
-	state roundState
-	call  roundCall
-}
-
-// plansOf returns the rounds of a seed. Odd seeds use FIFO queues.
-func plansOf(seed uint64) (plans []roundPlan) {
-	names := newRoundNames(seed%2 == 1)
-	calls := roundCalls(names)
-	turn := seed / 2
-	for _, state := range roundStates() {
-		for _, call := range calls {
-			if turn%(roundsCycle/2) == 0 || slices.Contains(state.risks, call.name) {
-				plans = append(plans, roundPlan{names, state, call})
-			}
-			turn++
-		}
-	}
-	return plans
-}
-
-// round is one gateway with its clients.
+// round is a deployment with its clients.
 type round struct {
-	*teststack.Stack
 	roundPlan
+	roundServers
+	model
 	ledger
-	seed   uint64
 	events *testfault.Events
-	clock  testfault.Clock // of the topic server
-	// queues are the existing queues that have workers.
-	queues       []string
-	subscription roundSubscription
+	// jobsAttributes has the names and values with which jobs is created.
+	jobsAttributes []string
+	// created separates the arrivals of the first messages, which create deletes, from those of the state.
+	created time.Time
 }
 
-// roundSubscription is what the clients know about the subscription of jobs.
-type roundSubscription struct {
-	arn   string
-	kinds []string // that its filter matches
-	raw   bool
-	// unreachable means that the queue is deleted or denies the deliveries, so a new publication is not owed to it.
-	unreachable bool
-}
-
-func newRound(t *testing.T, seed uint64, p roundPlan, events *testfault.Events) *round {
-	r := &round{roundPlan: p, seed: seed, events: events}
-	options := topicd.Options{
-		Profile: simProfile(seed), Clock: &r.clock, RetentionEvery: roundRetentionEvery, BlobBytes: 1, EmptyPartitions: true,
-		MemTableBytes: 256 << 10,
-	}
-	if p.state.server != nil {
-		p.state.server(&options)
-	}
-	events.Notef("profile %s", options.Profile)
-	server := testserver.Start(t, options)
-
-	log := new(testcheck.Log)
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("the gateway's log:\n%s", log)
-		}
-	})
-	r.Stack = teststack.New(t, teststack.Options{SharedServer: server, Log: log, Gateway: teststack.EnforcePolicies})
-	r.RunTasks()
+func newRound(t *testing.T, p roundPlan, events *testfault.Events) *round {
+	r := &round{roundPlan: p, model: newModel(), events: events, created: time.Now()}
+	r.startServers(t)
 	return r
 }
 
-// create creates the queues and the subscription. more has names and values of further attributes of jobs.
-func (r *round) create(more ...string) {
-	r.createQueue(r.undelivered)
-	r.createQueue(r.parking)
-	r.createQueue(r.dead, api.AttrRedrivePolicy, teststack.RedrivePolicy(r.parking, roundMaxReceives))
-	r.createQueue(r.jobs, more...)
-	r.set(r.jobs, api.AttrRedrivePolicy, teststack.RedrivePolicy(r.dead, roundMaxReceives))
-
-	// The quick seeds have the settings under which a mistake loses most: no raw delivery, and no dead-letter queue.
-	r.subscription = roundSubscription{kinds: simKinds[:1], raw: r.seed%7 >= 4}
-	attributes := []string{sns.AttrFilterPolicy, policyOf(r.subscription.kinds), sns.AttrRaw, fmt.Sprint(r.subscription.raw)}
-	if r.seed%3 == 0 {
-		attributes = append(attributes, sns.AttrRedrivePolicy, teststack.SubscriptionRedrivePolicy(r.undelivered))
-	}
-	r.CallSNS("CreateTopic", teststack.CreateTopicParams(r.topic)...)
-	r.subscription.arn = r.CallSNS("Subscribe", teststack.SubscribeParams(r.topic, r.jobs, attributes...)...).Text("SubscriptionArn")
-	r.events.Notef("subscribed with %v", attributes)
-}
-
-// createQueue creates a queue that has workers. It sets the policy separately, because the queue may exist without one.
-func (r *round) createQueue(name string, more ...string) {
-	r.CreateQueue(name, r.queueAttributes(more...))
-	r.set(name, api.AttrPolicy, r.grant())
-	r.queues = append(r.queues, name)
-}
-
-// queueAttributes returns the attributes of a new queue. pairs has names and values.
-func (n roundNames) queueAttributes(pairs ...string) object {
-	attributes := attributesOf(pairs)
-	if n.fifo {
-		attributes[api.AttrFifoQueue] = "true"
-	}
-	return attributes
-}
-
-func attributesOf(pairs []string) object {
-	attributes := object{}
-	for pair := range slices.Chunk(pairs, 2) {
-		attributes[pair[0]] = pair[1]
-	}
-	return attributes
-}
-
-// grant returns the queue policy that allows the topic's deliveries.
-func (n roundNames) grant() string { return teststack.Policy(teststack.GrantToTopic(n.topic)) }
-
 func (r *round) play() {
 	end := r.state.enter(r)
+	if r.has(restartBefore) {
+		r.restart()
+	}
 
-	r.events.Notef("the call begins")
-	accepted := r.makeCall()
-	r.publishEachKind()
+	var undos []func(*round)
+	for _, c := range r.calls {
+		if r.makePlanned(c) && c.undo != nil {
+			undos = append(undos, c.undo)
+		}
+	}
+	if r.has(restartAfter) {
+		r.restart()
+	}
+	r.produce()
 	testcheck.Sleep(2 * roundRetentionEvery)
 
 	r.events.Notef("the state ends")
 	if end != nil {
 		end()
 	}
-	if accepted && r.call.undo != nil {
-		r.call.undo(r)
+	for _, undo := range undos {
+		undo(r)
 	}
 
 	r.repeatRequests()
+	r.send(r.jobs, r.newPoison(roundLoneGroup))
 	r.sendToEachGroup()
+	r.publishEachKind()
 	r.finish()
 	r.wantSendAccepted()
+	if r.has(restartBefore) || r.has(restartAfter) {
+		r.restart()
+	}
 	r.finish()
+
 	r.checkLedger()
+	r.checkLeftovers()
 }
 
-// makeCall makes the round's call, and reports whether it was accepted.
-func (r *round) makeCall() bool {
-	err := r.call.send(r)
-	r.events.Notef("the call ends: %v", err)
-
+// makePlanned makes a call of the plan, and reports whether it was accepted. If the call is repeated, publications precede
+// each repetition, and the first refusal ends them.
+func (r *round) makePlanned(c roundCall) bool {
+	err := r.make(c)
 	switch {
-	case err == nil && r.call.forbidden:
-		r.T.Error("the call was accepted, want it refused")
-	case err != nil && !r.call.forbidden && r.state.ordinary: // A call that is always refused would test nothing.
-		r.T.Errorf("the call was refused: %v", err)
+	case err == nil && c.forbidden:
+		r.T.Errorf("%s was accepted, want it refused", c.name)
+	case err != nil && !c.forbidden && !r.state.hinders(c): // A call that is always refused would test nothing.
+		r.T.Errorf("%s was refused: %v", c.name, err)
+	}
+	if err != nil {
+		return false
 	}
 
-	if err == nil && r.call.effect != nil {
-		r.call.effect(r)
+	pause := roundDelivery
+	if !r.has(distant) {
+		pause /= 10 // Few of the calls then find that a subscription has saved its position.
 	}
-	return err == nil
+	for i := 1; r.has(repeated) && i < roundRepetitions && err == nil; i++ {
+		// The order alternates, so that the last one can always be what a changing filter has just excluded.
+		for _, kind := range []string{simKinds[i%2], simKinds[(i+1)%2]} {
+			r.publish(r.newMessage("published.between", kind))
+			testcheck.Sleep(pause)
+		}
+		err = r.make(c)
+	}
+	return true
+}
+
+// make makes a call, and records its effect.
+func (r *round) make(c roundCall) error {
+	r.events.Notef("%s begins", c.name)
+	err := c.send(r)
+	r.events.Notef("%s ends: %v", c.name, err)
+
+	if err == nil && c.effect != nil {
+		c.effect(r)
+	}
+	return err
 }
