@@ -1,6 +1,7 @@
 package mixed_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -35,7 +36,8 @@ func TestRecreatedQueueGetsOnlyWhatFollowsTheDeletion(t *testing.T) {
 	for _, name := range []string{"t", "t.fifo"} {
 		t.Run(name, func(t *testing.T) {
 			teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
-				topic, attributes, send := "/local/"+name, object{}, s.Send
+				topic := "/local/" + name
+				attributes, send := object{}, s.Send
 				if strings.HasSuffix(name, ".fifo") {
 					attributes = object{"FifoQueue": "true", "ContentBasedDeduplication": "true"}
 					send = s.SendGrouped
@@ -43,12 +45,12 @@ func TestRecreatedQueueGetsOnlyWhatFollowsTheDeletion(t *testing.T) {
 				s.CreateQueue(name, attributes)
 				addReader(s, topic)
 
-				for range 3 {
+				for round := range 3 {
 					send(name, "handled")
 					s.WantDrained(name, "handled")
 					send(name, "left behind")
 					s.Call("DeleteQueue", object{"QueueUrl": name})
-					s.WriteRecords(topic, 0, "app"+time.Now().String(), teststack.TextRecord("in between"))
+					s.WriteRecords(topic, 0, fmt.Sprint("app", round), teststack.TextRecord("in between"))
 					s.CreateQueue(name, attributes)
 
 					s.WantFound(name, "", "in between")
