@@ -20,12 +20,14 @@ import (
 
 var notFoundFault = topicd.Fault{Status: Ydb.StatusIds_SCHEME_ERROR}
 
-// injectInOrder applies the fault to the next call of each method for the topic, one method after another.
+// injectInOrder applies the fault to the next call of each method for the topic, one method after another. It spares
+// the request for end offsets that precedes a deletion.
 func (s *server) injectInOrder(topic string, fault topicd.Fault, methods ...string) {
 	var next atomic.Int32
 	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 		n := int(next.Load())
-		if p.Path != topic || p.Direction != topicd.FromClient {
+		describe, _ := p.Message.(*Ydb_Topic.DescribeTopicRequest)
+		if p.Path != topic || p.Direction != topicd.FromClient || describe.GetIncludeStats() {
 			return topicd.Fault{}
 		}
 		if n == len(methods) || p.Method != methods[n] {
