@@ -12,7 +12,7 @@ import (
 // Beginning to search a partition takes several round trips, however few messages it has. A search therefore takes
 // small partitions concurrently, if the page would reach them all, and then merges their results in order.
 
-// spareMatches is how many matches beyond a full page a selective search risks finding in vain. How many messages
+// spareMatches is how many matches beyond a full page a selective search may find and then discard. How many messages
 // match is not known when the page begins.
 const spareMatches = 1000
 
