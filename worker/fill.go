@@ -147,9 +147,6 @@ func (w *Worker) bulkRunLocked(q *queueState, head *delivery) run {
 	if q.receivesSingly() { // The policy may be newer than the receive.
 		return r[:1]
 	}
-	if at := slices.IndexFunc(r, w.staysAloneLocked); at >= 0 {
-		return r[:at]
-	}
 	return r
 }
 

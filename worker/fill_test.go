@@ -114,6 +114,48 @@ func TestFIFOBacklogDoesNotWaitForEachBatch(t *testing.T) {
 	}
 }
 
+func TestFIFOBacklogKeepsAShortBulkWait(t *testing.T) {
+	bubble(t, func(t *testing.T, s *stack) {
+		url := s.fourInAGroup()
+		testcheck.Sleep(time.Second)
+		var calls bulkCalls
+
+		s.run(worker.Options{QueueURL: url, BulkWait: 10 * time.Millisecond, BulkHandler: calls.taking(0)})
+		testcheck.Sleep(time.Second)
+
+		calls.expectSizes(t, 4)
+		if waited := calls.timeOf(0).Sub(calls.messages()[0].Received); waited != 10*time.Millisecond {
+			t.Errorf("the batch waited %s, want 10ms", waited)
+		}
+	})
+}
+
+func TestBulkWorkerWithOneAttemptAsksForOneMessagePerHandler(t *testing.T) {
+	stubCase(t, "first receive", func(t *testing.T, s *stack, c *stub) {
+		c.onAttributes = fixedAttributes(redrive("dead", 1))
+		s.run(worker.Options{Client: c, QueueURL: stubURL, Concurrency: 3, BulkHandler: new(bulkCalls).taking(0)})
+		testcheck.Sleep(time.Second)
+
+		if receives, _, _ := c.calls(); len(receives) != 1 || receives[0].MaxNumberOfMessages != 3 {
+			t.Errorf("%d receives, want one for three messages", len(receives))
+		}
+	})
+}
+
+func TestGroupSuccessorGetsACallOfItsOwn(t *testing.T) {
+	stubCase(t, "fourth receive", func(t *testing.T, s *stack, c *stub) {
+		failing := inGroup("c", "g")
+		failing.Attributes["ApproximateReceiveCount"] = "4"
+		c.responses <- received{messages: []types.Message{inGroup("a", "g"), inGroup("b", "g"), failing}}
+		var calls bulkCalls
+
+		s.run(worker.Options{Client: c, QueueURL: stubURL + ".fifo", BulkHandler: calls.taking(0)})
+		testcheck.Sleep(5 * time.Second)
+
+		calls.expectSizes(t, 2, 1)
+	})
+}
+
 func TestBulkSizeDividesAGroup(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		var calls bulkCalls
