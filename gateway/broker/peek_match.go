@@ -13,6 +13,9 @@ import (
 	"sqsgate/internal/human"
 )
 
+// partitionKeyItem is the metadata item that the keyed writers of YDB's SDKs set.
+const partitionKeyItem = "__partition_key"
+
 // matcher checks the contents of messages against a selection.
 type matcher struct {
 	broker     *Broker
@@ -41,7 +44,7 @@ func (s *matcher) Match(at consumer.Position, r codec.Record) (ok bool, cost int
 	if s.id != "" && !strings.EqualFold(s.id, s.broker.messageID(s.queue, at, &m)) {
 		return false, 0
 	}
-	if !s.matchesAttributes(m.Attributes, headers) {
+	if !s.matchesAttributes(m.Attributes, headers, r) {
 		return false, 0
 	}
 	if len(s.contains) == 0 && s.policy == nil {
@@ -52,9 +55,15 @@ func (s *matcher) Match(at consumer.Position, r codec.Record) (ok bool, cost int
 	return found && s.policy.Selects(body), cost
 }
 
-func (s *matcher) matchesAttributes(regular []codec.Attribute, headers codec.Headers) bool {
+func (s *matcher) matchesAttributes(regular []codec.Attribute, headers codec.Headers, r codec.Record) bool {
 	if len(s.attributes) == 0 {
 		return true
+	}
+
+	for _, item := range r.Items() { // The partition key is not an attribute, but is shown with the message.
+		if item.Key == partitionKeyItem {
+			headers = append(slices.Clip(headers), item)
+		}
 	}
 
 	_, searched := headers.Merge(regular)

@@ -2,44 +2,117 @@ package human
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
+	"errors"
+	"io"
 	"strconv"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
 )
 
-// maxEscapeDepth is how often a search decodes the escapes of a text. JSON inside an SNS notification needs two rounds.
-const maxEscapeDepth = 3
+// maxJSONDepth is how many levels of JSON are decoded. JSON inside an SNS notification is the second level.
+const maxJSONDepth = 3
 
-// Find reports whether text contains match. If text begins like JSON, it also finds a match that is written with
-// escapes, and then returns the text with those decoded. Otherwise it returns text. The text may be truncated.
+// Find reports whether text contains match. In JSON, it searches what the strings mean, so it finds a match that is
+// written with escapes, and does not find 00e9 in \u00e9. A string is decoded again only if it holds a JSON object or array.
+// A match with a backslash is also compared with the escapes as they are written.
+//
+// decoded is the form of text that contains the match, or else text itself. The text may be truncated.
 func Find(text, match []byte) (decoded []byte, found bool) {
-	decoded = text
-	for depth := 0; !bytes.Contains(decoded, match); depth++ {
-		if depth == maxEscapeDepth || !hasEscapes(decoded) {
-			return text, false
-		}
-		decoded = unescape(decoded, func(rune) bool { return true })
+	depth := maxJSONDepth
+	if len(match) == 0 || bytes.IndexByte(match, '\\') >= 0 {
+		depth = 0
 	}
-	return decoded, true
+	for ; depth <= maxJSONDepth; depth++ {
+		decoded = decodeStrings(text, depth, false)
+		if bytes.Contains(decoded, match) {
+			return decoded, true
+		}
+	}
+	return text, false
 }
 
-// ReadableJSON decodes the escapes that JSON does not require, such as \u00e9. It returns other text unchanged.
-func ReadableJSON(text []byte) []byte {
-	if !hasEscapes(text) {
+// ReadableJSON decodes the escapes that JSON does not require, such as \u00e9, also in a string that holds a JSON object
+// or array. It returns other text unchanged. The text may be truncated.
+func ReadableJSON(text []byte) []byte { return decodeStrings(text, maxJSONDepth, true) }
+
+// decodeStrings decodes the given number of levels of JSON. If keepSyntax is set, the result remains JSON.
+func decodeStrings(text []byte, depth int, keepSyntax bool) []byte {
+	if depth == 0 || !isEscapedJSON(text, `{["`, true) {
 		return text
 	}
-	return unescape(text, func(r rune) bool { return r >= ' ' && r != '"' && r != '\\' })
+	return appendDecoded(make([]byte, 0, len(text)), text, depth, keepSyntax)
 }
 
-// hasEscapes reports whether text begins like JSON and has a backslash.
-func hasEscapes(text []byte) bool {
+// appendDecoded is decodeStrings for a text that is known to be JSON.
+func appendDecoded(out, text []byte, depth int, keepSyntax bool) []byte {
+	for {
+		start := bytes.IndexByte(text, '"') + 1
+		if start == 0 {
+			return append(out, text...)
+		}
+		end := start + stringLength(text[start:])
+		truncated := end == len(text)
+		written := text[start:end]
+		out = append(out, text[:start]...)
+
+		meant := unescape(written, func(rune) bool { return true })
+		nested := depth > 1 && isEscapedJSON(meant, "{[", truncated)
+		switch {
+		case nested && keepSyntax:
+			quoted, _ := jsontext.AppendQuote(nil, appendDecoded(nil, meant, depth-1, true)) // It replaces invalid UTF-8.
+			out = append(out, quoted[1:len(quoted)-1]...)
+		case nested:
+			out = appendDecoded(out, meant, depth-1, false)
+		case keepSyntax:
+			out = append(out, unescape(written, func(r rune) bool { return r >= ' ' && r != '"' && r != '\\' })...)
+		default:
+			out = append(out, meant...)
+		}
+
+		if truncated {
+			return out
+		}
+		out = append(out, '"')
+		text = text[end+1:]
+	}
+}
+
+// stringLength returns the index of the quote that ends a JSON string, or len(text). text follows the opening quote.
+func stringLength(text []byte) int {
+	for i := 0; i < len(text); i++ {
+		switch text[i] {
+		case '"':
+			return i
+		case '\\':
+			i++
+		}
+	}
+	return len(text)
+}
+
+// isEscapedJSON reports whether text has a backslash, and consists of JSON values. Its first character must be in starts.
+func isEscapedJSON(text []byte, starts string, mayBeTruncated bool) bool {
 	text = bytes.TrimLeft(text, " \t\r\n")
-	return bytes.IndexByte(text, '\\') > 0 && strings.IndexByte(`{["`, text[0]) >= 0
+	if bytes.IndexByte(text, '\\') < 0 || strings.IndexByte(starts, text[0]) < 0 {
+		return false
+	}
+
+	values := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	for {
+		if _, err := values.ReadValue(); err != nil {
+			return errors.Is(err, io.EOF) || (mayBeTruncated && errors.Is(err, io.ErrUnexpectedEOF))
+		}
+	}
 }
 
 // unescape decodes the valid escapes of the characters that wanted accepts.
 func unescape(text []byte, wanted func(rune) bool) []byte {
+	if bytes.IndexByte(text, '\\') < 0 {
+		return text
+	}
+
 	out := make([]byte, 0, len(text))
 	for {
 		start := bytes.IndexByte(text, '\\')

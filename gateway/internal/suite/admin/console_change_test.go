@@ -200,7 +200,8 @@ func TestSearchFindsTextInEscapedJSON(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
 		const escaped, nested = `{"drink":"caf\u00e9"}`, `{"Message":"{\"drink\":\"caf\\u00e9\"}"}`
-		s.Send(s.CreateQueue("q", nil), escaped, nested, `not JSON: "drink":"caf\u00e9"`)
+		s.Send(s.CreateQueue("q", nil), escaped, nested, `not JSON: "drink":"caf\u00e9"`, `{"path":"caf\\u00e9"}`)
+		s.WantFound("q", "contains="+url.QueryEscape("é"), escaped, nested)
 		s.WantFound("q", "contains="+url.QueryEscape(`"drink":"café"`), escaped, nested)
 	})
 }
