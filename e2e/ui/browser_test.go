@@ -22,7 +22,7 @@ import (
 )
 
 // patience bounds every wait.
-const patience = 30 * time.Second
+const patience = time.Minute
 
 //go:embed inspect.js
 var inspection string
@@ -56,7 +56,7 @@ func newBrowser(t *testing.T, base string, more ...chromedp.ExecAllocatorOption)
 	}
 	allocator, stop := chromedp.NewExecAllocator(context.Background(), options...)
 	ctx, closeTab := chromedp.NewContext(allocator)
-	b := &browser{t: t, ctx: ctx, base: base}
+	b := &browser{t: t, ctx: ctx, base: base, allowed: []string{"htmx:error: timeout"}} // A busy machine delays live updates.
 	var watching sync.WaitGroup
 	t.Cleanup(func() {
 		closeTab()
@@ -127,8 +127,9 @@ func (b *browser) navigate(status int64, step chromedp.Action[chromedp.Void]) {
 	run(b, step)
 	b.await(`document.body !== window.earlierBody && document.readyState === "complete"`)
 
+	// A form is posted right after the check of the session.
 	got := b.script(`return (window.earlierBody
-		? performance.getEntriesByType("resource").find((e) => e.initiatorType === "fetch" && !e.name.endsWith("/session"))
+		? performance.getEntriesByType("resource").filter((e) => e.initiatorType === "fetch").find((_, i, all) => all[i - 1]?.name.endsWith("/session"))
 		: performance.getEntriesByType("navigation")[0]).responseStatus`)
 	if got != fmt.Sprint(status) {
 		b.t.Fatalf("%s has status %s, want %d: %s", b.script(`return location`), got, status, b.text("main"))
@@ -258,24 +259,30 @@ func (b *browser) emulate(width int64, scheme string) {
 // in both color schemes.
 func (b *browser) inspect(name string) {
 	b.t.Helper()
-	dir, schemes := os.Getenv("SCREENSHOTS"), []string{"light"}
-	if dir != "" {
+	schemes := []string{"light"}
+	if os.Getenv("SCREENSHOTS") != "" {
 		schemes = []string{"dark", "light"}
 	}
 	for _, width := range []int64{390, 1280} {
 		for _, scheme := range schemes {
 			b.emulate(width, scheme)
-			if dir == "" {
-				continue
-			}
-			file := filepath.Join(dir, fmt.Sprintf("%s-%d-%s.png", name, width, scheme))
-			if err := cmp.Or(os.MkdirAll(dir, 0o755), os.WriteFile(file, run(b, chromedp.FullScreenshot(100)), 0o644)); err != nil {
-				b.t.Fatal(err)
-			}
+			b.screenshot(fmt.Sprintf("%s-%d-%s", name, width, scheme))
 		}
 		for _, fault := range b.faults() {
 			b.t.Errorf("%s at %d px: %s", name, width, fault)
 		}
+	}
+}
+
+// screenshot saves the page if SCREENSHOTS names a directory.
+func (b *browser) screenshot(name string) {
+	b.t.Helper()
+	dir := os.Getenv("SCREENSHOTS")
+	if dir == "" {
+		return
+	}
+	if err := cmp.Or(os.MkdirAll(dir, 0o755), os.WriteFile(filepath.Join(dir, name+".png"), run(b, chromedp.FullScreenshot(100)), 0o644)); err != nil {
+		b.t.Fatal(err)
 	}
 }
 

@@ -6,9 +6,9 @@ import "testing"
 func TestCluster(t *testing.T) {
 	t.Parallel()
 	const token = "0123456789abcdef-token"
-	database := start(t, append([]string{"topicd"}, storage(t)...)...)
+	database := start(t, testedBinary(), append([]string{"topicd"}, storage(t)...)...)
 	gateway := func(name string) *server {
-		return serve(t, "--ydb=grpc://"+database.Topic+"/local", "--peer-listen=127.0.0.1:0", "--peer-name="+name, "--admin-token="+token, "--console-read-only")
+		return serveAlone(t, testedBinary(), "--ydb=grpc://"+database.Topic+"/local", "--peer-listen=127.0.0.1:0", "--peer-name="+name, "--admin-token="+token, "--console-read-only")
 	}
 	first, second := gateway("first"), gateway("second")
 	second.create("orders", object{"YdbShards": "2"})
@@ -30,6 +30,9 @@ func TestCluster(t *testing.T) {
 	b.await(`!document.querySelector("main :is(button:not([data-copy]), input:not([type=hidden]), select, textarea):enabled")`)
 	b.see("#counted-by", "starting with gateway “second”.")
 	b.inspect("read-only")
+	b.allow("403")
+	b.script(`document.getElementById("attributes").requestSubmit()`) // as in a page from before a restart
+	b.see("#attributes .unsent", "because the gateway runs with --console-read-only")
 	b.follow(200, "header [href$=health]")
 	b.see("#gateways tbody th", "first this gateway second")
 	gateway("third")

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 )
 
@@ -34,8 +35,12 @@ func TestSavingAfterBackChangesOnlyWhatWasEdited(t *testing.T) {
 			s := serve(t, storage(t)...)
 			s.create("q.fifo", object{"FifoQueue": "true"})
 			b := newBrowser(t, "http://"+s.Admin, flag)
+			noPolls := page.AddScriptToEvaluateOnNewDocumentParams{Source: "setInterval = () => 0"} // A page that has polled is not cached.
+			if _, err := chromedp.Call(b.ctx, page.AddScriptToEvaluateOnNewDocument, noPolls); err != nil {
+				t.Fatal(err)
+			}
 			b.open(200, "/ui/queues/q.fifo")
-			b.click("#updates") // A page that has polled is not cached.
+			b.click("h1") // The browser asks before it leaves only after a gesture.
 			b.script(`addEventListener("pageshow", (event) => { sessionStorage.cached = event.persisted; }, {capture: true})`)
 			b.fill("#attributes", "DelaySeconds", "77") // The user abandons this edit.
 			b.follow(200, ".tabs [href$=partitions]")
@@ -66,20 +71,13 @@ func TestBackKeepsUnsentInput(t *testing.T) {
 	b.script(`setTimeout(() => history.back())`)
 	b.await(`document.querySelector("#send [name=body]")?.value === "draft"`)
 	b.holds("#tags .inline", "key", "team")
-}
 
-// The form leaves the page before the session is checked, as in a live update, and the check reaches an earlier release.
-func TestFormIsSentDespiteALiveUpdateAndAnOlderGateway(t *testing.T) {
-	t.Parallel()
-	s := serve(t, storage(t)...)
-	s.create("q", nil)
-	b := s.browse()
-	b.open(200, "/ui/queues/q")
-	b.fill("#tags .inline", "key", "team", "value", "shop")
-	b.script(`const real = fetch;
-		window.fetch = async () => { window.fetch = real; document.querySelector("#tags .inline").remove(); return new Response("", {status: 404}); }`)
-	b.follow(200, "#tags .inline button")
-	s.expect("ListQueueTags", object{"QueueUrl": "q"}, `"team":"shop"`)
+	// Input that was submitted does not come back.
+	b.open(200, "/ui/")
+	b.submit(200, "create", "name", "second")
+	b.script(`setTimeout(() => history.back())`)
+	b.await(`document.readyState === "complete" && document.querySelector("#create")`)
+	b.holds("#create", "name", "")
 }
 
 func TestFormsKeepEachOthersInput(t *testing.T) {
@@ -149,7 +147,7 @@ func TestFormSurvivesARestart(t *testing.T) {
 
 	s.kill()
 	b.click("#send .primary")
-	b.see("#send", "Nothing was sent, because the gateway does not respond")
+	b.see("#send", "Nothing was changed, because the gateway is down")
 	b.inspect("unsent")
 	s = serve(t, data...)
 	current.Store(s)
@@ -183,7 +181,9 @@ func TestAnotherTabChangesTheSession(t *testing.T) {
 	b.see("#updates", "Offline")
 	b.click("#send .primary")
 	b.see("#send", "you are signed out")
-	b.script(signIn)
+	b.script(signIn + `; dispatchEvent(new Event("focus"))`)
+	b.await(`!document.querySelector(".unsent")`)
+	b.see("#updates", "Live")
 	b.submit(200, "send")
 	s.expect("ReceiveMessage", object{"QueueUrl": "q", "WaitTimeSeconds": 5}, "kept")
 

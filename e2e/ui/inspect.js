@@ -12,8 +12,11 @@
     if (box.width > 0 && box.right > limit + 1) faults.push("overflow: " + describe(e));
   }
 
-  for (const e of all("button, .button, nav a, select, summary").filter((e) => width < 500 && e.checkVisibility())) {
+  for (const e of all("button, .button, nav a, td a, #listed a, select, summary, label:has([type=checkbox])").filter((e) => width < 500 && e.checkVisibility())) {
     if (e.getBoundingClientRect().height < 43.5) faults.push("too low for a finger: " + describe(e));
+  }
+  for (const e of all("[type=checkbox]").filter((e) => width < 500 && e.checkVisibility())) {
+    if (e.getBoundingClientRect().width < 24) faults.push("too narrow for a finger: " + describe(e));
   }
 
   const labeled = (e) => e.getAttribute("aria-label")?.trim() || document.getElementById(e.getAttribute("aria-labelledby"))?.textContent.trim();

@@ -53,15 +53,40 @@ func TestChangeCountsAcrossARestart(t *testing.T) {
 	b.open(200, "/ui/queues/q/messages/delete?contains=ORD")
 	b.see("#change button", "Delete 1,500 messages")
 	b.click("#change button")
-	b.see("#change [role=status]", "Deleted 1,000 messages.")
+	b.see("#change [role=status]", "Deleted 1,000 of 1,500 messages.")
 	b.see("#change", "You can safely continue.")
 	b.inspect("interrupted")
 	b.staysAfter(func() { b.click(".crumb") })
 
 	current.Store(serve(t, data...))
 	b.click("#change button")
-	b.see(".note[role=status]", "Deleted at least 1,000 messages. An interrupted request, or somebody else, had already changed 500 more.")
+	b.see(".note[role=status]", "Deleted at least 1,000 messages. An interrupted request, or somebody else, had already changed 500 messages.")
 	current.Load().has("q", `"ApproximateNumberOfMessages":"0"`)
+}
+
+func TestStopAfterALostResponseIsNoSuccess(t *testing.T) {
+	t.Parallel()
+	s := serve(t, storage(t)...)
+	s.create("q", nil)
+	s.fill("q", 1500)
+	var current atomic.Pointer[server]
+	current.Store(s)
+	b := browseWithHeldPost(t, &current, 2, func() bool { return false })
+	b.open(200, "/ui/queues/q/messages/delete?contains=ORD")
+	b.see("#change button", "Delete 1,500 messages")
+	b.click("#change button")
+	b.see("#change", "You can safely continue.")
+	b.follow(200, "[name=stop]")
+	b.see(".warn[role=status]", "Deleted at least 1,000 of 1,500 messages. The outcome of a request is unknown, so up to 500 messages may be left.")
+
+	// The form arrives with the last step of the count, and the problem with the first.
+	s.fill("q", 500)
+	s.call("PurgeQueue", object{"QueueUrl": "q"})
+	b.open(200, "/ui/queues/q/messages/replay")
+	b.see("#change button", "Replay 2,000 messages")
+	b.fill("#change", "rate", "abc")
+	b.follow(400, "#change button")
+	b.problem("#change", "rate", "Enter a whole number")
 }
 
 func TestStopReportsTheStepInFlight(t *testing.T) {
@@ -97,9 +122,10 @@ func TestStopReportsTheStepInFlight(t *testing.T) {
 	close(stopped)
 
 	b.see(".note[role=status]", "Moved ")
-	var moved int
-	notice := b.text(".note[role=status]")
-	if _, err := fmt.Sscanf(strings.ReplaceAll(notice, ",", ""), "Moved %d messages.", &moved); err != nil || moved == 4000 {
+	var moved, left int
+	notice := b.text(".warn[role=status]")
+	_, err := fmt.Sscanf(strings.ReplaceAll(notice, ",", ""), "Moved %d of 4000 messages. The change was stopped with %d messages left.", &moved, &left)
+	if err != nil || moved+left != 4000 {
 		t.Fatalf("the notice after Stop is %q", notice)
 	}
 	s.has("slow", fmt.Sprintf(`"ApproximateNumberOfMessages":"%d"`, moved))
@@ -122,6 +148,8 @@ func TestExportSaysWhyItCannotBeComplete(t *testing.T) {
 	b.open(200, "/ui/queues/q/messages")
 	b.click("#messages .bar .button")
 	b.see("#change", "exceeds 2 MiB of body")
+	b.follow(200, "#change .button")
+	b.see(".message[open]", "of 3 MiB")
 
 	b.open(200, "/ui/queues/q/messages?contains=ORD&newest=true")
 	b.follow(200, "#messages .bar .button")

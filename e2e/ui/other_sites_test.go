@@ -80,7 +80,7 @@ func TestOtherSiteCannotChangeAQueue(t *testing.T) {
 	t.Parallel()
 	sitePort := listen(t, http.HandlerFunc(site))
 	listed := "http://127.0.0.1" + sitePort
-	s := serve(t, append(storage(t), "--cors-origins="+listed)...)
+	s := serveAlone(t, testedBinary(), append(storage(t), "--cors-origins="+listed)...)
 	s.create("jobs", nil)
 	r := newRelay(t, s)
 	b := newBrowser(t, "http://"+siteName+sitePort)
@@ -112,7 +112,7 @@ func TestOtherSiteCannotChangeAQueue(t *testing.T) {
 
 func TestReboundPageCannotReadAQueue(t *testing.T) {
 	t.Parallel()
-	s := serve(t, storage(t)...)
+	s := serveAlone(t, testedBinary(), storage(t)...)
 	s.create("orders", nil)
 	s.send("orders", "card 4111")
 	b := newBrowser(t, "")

@@ -3,6 +3,8 @@ package ui
 import (
 	"strings"
 	"testing"
+
+	"github.com/chromedp/chromedp"
 )
 
 func TestPreviewsSayWhatWillHappen(t *testing.T) {
@@ -19,8 +21,19 @@ func TestPreviewsSayWhatWillHappen(t *testing.T) {
 	b.see("#change", "3 of the 3 messages will be skipped")
 	b.open(200, "/ui/queues/failed/messages/redrive?contains=job+1")
 	b.see("#change", "the only message will be skipped")
+	s.create("q", object{"RedrivePolicy": redrivePolicy("failed")})
+	b.navigate(200, chromedp.Reload())
+	b.chooseDestination("q")
+	b.await("!" + textOf("#change") + `.includes("will be skipped:")`)
+	b.follow(200, "#change [data-close]")
 
-	s.create("q", nil)
+	b.open(200, "/ui/queues/failed/dead-letters")
+	b.click("[data-dialog=redrive]")
+	b.see("#redrive", "3 messages will make the redrive fail, unless you choose a destination")
+	b.inspect("redrive-without-source")
+	b.chooseDestination("q")
+	b.await(textOf("#copy-warnings") + ` === ""`)
+
 	for _, body := range []string{"early", "late"} {
 		s.send("q", body)
 		b.open(200, "/ui/queues/q/messages/delete?contains="+body)
@@ -56,10 +69,10 @@ func TestSettingsSayWhatWillHappen(t *testing.T) {
 	b.open(200, "/ui/topics/events")
 	b.fill("#policy", "Policy", `{"a":1}`)
 	b.follow(200, "#policy button")
-	b.see(".warn[role=status]", "The policy was saved, but it is invalid.")
+	b.see("#alerts", "The policy is invalid: the policy needs a Statement")
 	b.fill("#policy", "Policy", "")
 	b.follow(200, "#policy button")
-	b.see(".good[role=status]", "The policy was saved.")
+	b.await(textOf("#alerts") + ` === ""`)
 
 	b.submit(200, "subscribe", "queue", "q", "deadLetterQueue", "failed")
 	s.call("DeleteQueue", object{"QueueUrl": "failed"})
@@ -87,7 +100,8 @@ func TestSearchFindsWhatThePageShows(t *testing.T) {
 	s := serve(t, storage(t)...)
 	s.create("q", nil)
 	s.send("q", `{"city": "\u041c\u043e\u0441\u043a\u0432\u0430"}`)
-	s.writeToTopic("q", "events", "event", "ce:type", "paid")
+	s.writeToTopic("q", "events", "event", "ce:type", "paid", "__partition_key", "pk1")
+	s.send("q", `{"path":"C:\\u0416x"}`, `{"k":"beta","t":"\u0417"}`)
 	b := s.browse()
 	b.open(200, "/ui/queues/q/messages")
 	b.submit(200, "send", "body", "refund", "attributes", "amount:Number=-12.50")
@@ -97,6 +111,13 @@ func TestSearchFindsWhatThePageShows(t *testing.T) {
 
 	b.search("contains", "", "attribute", "amount:Number=-12.50")
 	b.see(".message mark", "-12.5")
-	b.search("attribute", "ce:type=paid")
-	b.see("#matched", "1 message matched.")
+	for _, item := range []string{"ce:type=paid", "__partition_key=pk1"} {
+		b.search("attribute", item)
+		b.see("#matched", "1 message matched.")
+	}
+
+	b.search("attribute", "", "contains", "Ж")
+	b.see("#matched", "0 messages matched.")
+	b.search("contains", "beta")
+	b.see(".preview", `{"k":"beta","t":"З"}`)
 }

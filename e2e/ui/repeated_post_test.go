@@ -59,5 +59,5 @@ func TestRepeatedPostKeepsTheCountTrue(t *testing.T) {
 	b.see("#change", "You can safely continue.")
 
 	b.click("#change button")
-	b.see(".note[role=status]", "An interrupted request, or somebody else, had already changed 300 more.")
+	b.see(".note[role=status]", "An interrupted request, or somebody else, had already changed 300 messages.")
 }

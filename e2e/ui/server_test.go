@@ -25,21 +25,31 @@ type server struct {
 	kill              func()
 }
 
-// serve starts a gateway on free ports.
+// serve starts a gateway on free ports, or two if GATEWAYS is set; see servePair.
 func serve(t *testing.T, flags ...string) *server {
 	t.Helper()
-	return start(t, append([]string{"serve", "--listen=127.0.0.1:0", "--admin-listen=127.0.0.1:0"}, flags...)...)
+	if mode := os.Getenv("GATEWAYS"); mode != "" {
+		return servePair(t, mode, flags)
+	}
+	return serveAlone(t, testedBinary(), flags...)
 }
+
+func serveAlone(t *testing.T, program string, flags ...string) *server {
+	t.Helper()
+	return start(t, program, append([]string{"serve", "--listen=127.0.0.1:0", "--admin-listen=127.0.0.1:0"}, flags...)...)
+}
+
+func testedBinary() string { return cmp.Or(os.Getenv("SQSGATE_BIN"), "../../bin/sqsgate") }
 
 // storage returns the flags of a topic server with a new directory.
 func storage(t *testing.T) []string {
 	return []string{"--topic-listen=127.0.0.1:0", "--data-dir=" + t.TempDir()}
 }
 
-func start(t *testing.T, args ...string) *server {
+func start(t *testing.T, program string, args ...string) *server {
 	t.Helper()
 	ready := filepath.Join(t.TempDir(), "ready")
-	cmd := exec.Command(cmp.Or(os.Getenv("SQSGATE_BIN"), "../../bin/sqsgate"), append(args, "--ready-file="+ready, "--log-level=error")...)
+	cmd := exec.Command(program, append(args, "--ready-file="+ready, "--log-level=error")...)
 	cmd.Stderr, cmd.Env = t.Output(), []string{}
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

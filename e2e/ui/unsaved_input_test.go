@@ -68,6 +68,7 @@ func TestInputSurvivesABrokenPost(t *testing.T) {
 		return true
 	})
 	b.allow("net::ERR_")
+	b.allow("Failed to fetch")
 	b.open(200, "/ui/queues/q")
 	b.fill("#attributes", "DelaySeconds", "5")
 	broken.Store(true)

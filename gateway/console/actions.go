@@ -3,6 +3,7 @@ package console
 import (
 	"net/http"
 	"net/url"
+	"slices"
 
 	"sqsgate/gateway/api"
 )
@@ -15,21 +16,19 @@ func (c *Console) queueActions() map[string]action {
 	}
 }
 
-// call runs an SQS action on the queue named in the request's URL.
-func (c *Console) call(r *http.Request, action string, params map[string]any) error {
-	name := queueName(r)
-	// Unlike a URL or a name with slashes, an ARN is unambiguous.
-	params["QueueUrl"] = c.opts.Gateway.ARN(name)
-	return c.opts.Gateway.Call(r, c.event(r, action, name), params)
+// call runs an SQS action on the queue named in the request's URL, unless the form has a problem.
+func (c *Console) call(r *http.Request, form input, action string, params map[string]any) error {
+	if err := form.err(); err != nil {
+		return err
+	}
+	params["QueueUrl"] = c.opts.Gateway.ARN(queueName(r)) // Unlike a URL or a name with slashes, an ARN is unambiguous.
+	return c.opts.Gateway.Call(r, c.event(r, action, queueName(r)), params)
 }
 
 func (c *Console) tagQueue(r *http.Request, form input) (string, error) {
 	form.check("key", api.CheckTags(map[string]string{form.text("key"): ""}, nil))
 	form.check("value", api.CheckTags(map[string]string{"key": form.Get("value")}, nil))
-	if err := form.err(); err != nil {
-		return "", err
-	}
-	return "", c.call(r, "TagQueue", map[string]any{"Tags": map[string]string{form.text("key"): form.Get("value")}})
+	return "", c.changeTag(r, form, form.text("key"), "TagQueue", map[string]any{"Tags": map[string]string{form.text("key"): form.Get("value")}})
 }
 
 func (c *Console) untagQueue(r *http.Request, form input) (string, error) {
@@ -37,7 +36,20 @@ func (c *Console) untagQueue(r *http.Request, form input) (string, error) {
 	if err != nil {
 		return "", invalid("The tag's key cannot be decoded.")
 	}
-	return "", c.call(r, "UntagQueue", map[string]any{"TagKeys": []string{key}})
+	return "", c.changeTag(r, form, key, "UntagQueue", map[string]any{"TagKeys": []string{key}})
+}
+
+// changeTag is like call, but does not discard a value that the form's page did not show. The next page shows it.
+func (c *Console) changeTag(r *http.Request, form input, key, action string, params map[string]any) error {
+	q, err := c.opts.Gateway.DescribeWithoutConsumers(r.Context(), queueName(r))
+	if err != nil {
+		return err
+	}
+	shown, _ := url.ParseQuery(form.Get(wasPrefix + "tags")) // The template has encoded it.
+	if stored := q.Tags[key]; form.Has(wasPrefix+"tags") && !slices.Contains([]string{"", shown.Get(key), form.Get("value")}, stored) {
+		return invalid("Meanwhile, the tag %s was set to “%s”. Submit again to discard that value.", key, stored)
+	}
+	return c.call(r, form, action, params)
 }
 
 func (c *Console) sendMessage(r *http.Request, form input) (string, error) {
@@ -67,38 +79,25 @@ func (c *Console) purgeQueue(r *http.Request, form input) (string, error) {
 	if form.Has("drafts") { // Another page would lose them.
 		next = ""
 	}
-	return next, c.callConfirmed(r, form, "PurgeQueue")
+	return next, c.call(r, form.confirmed("queue", queueName(r)), "PurgeQueue", map[string]any{})
 }
 
 func (c *Console) deleteQueue(r *http.Request, form input) (string, error) {
-	return homeLink, c.callConfirmed(r, form, "DeleteQueue")
-}
-
-// callConfirmed runs an SQS action only if the user has typed the queue's name.
-func (c *Console) callConfirmed(r *http.Request, form input, action string) error {
-	if err := form.confirm("queue", queueName(r)); err != nil {
-		return err
-	}
-	return c.call(r, action, map[string]any{})
+	return homeLink, c.call(r, form.confirmed("queue", queueName(r)), "DeleteQueue", map[string]any{})
 }
 
 func (c *Console) startRedrive(r *http.Request, form input) (string, error) {
-	name := queueName(r)
-	params := map[string]any{"SourceArn": c.opts.Gateway.ARN(name)}
+	params := map[string]any{"SourceArn": c.opts.Gateway.ARN(queueName(r))}
 	if destination := c.queueField(r, form, "destination", false); destination != "" {
 		params["DestinationArn"] = c.opts.Gateway.ARN(destination)
 	}
 	if field := "MaxNumberOfMessagesPerSecond"; form.text(field) != "" {
 		params[field] = form.number(field, 1, api.MaxMoveRate)
 	}
-	if err := form.err(); err != nil {
-		return "", err
-	}
-	return "", c.opts.Gateway.Call(r, c.event(r, "StartMessageMoveTask", name), params)
+	return "", c.call(r, form, "StartMessageMoveTask", params)
 }
 
 func (c *Console) cancelRedrive(r *http.Request, form input) (string, error) {
-	name := queueName(r)
-	handle := api.TaskHandle{TaskID: form.Get("task"), SourceARN: c.opts.Gateway.ARN(name)}
-	return "", c.opts.Gateway.Call(r, c.event(r, "CancelMessageMoveTask", name), map[string]any{"TaskHandle": handle.String()})
+	handle := api.TaskHandle{TaskID: form.Get("task"), SourceARN: c.opts.Gateway.ARN(queueName(r))}
+	return "", c.call(r, form, "CancelMessageMoveTask", map[string]any{"TaskHandle": handle.String()})
 }

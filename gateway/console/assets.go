@@ -5,9 +5,7 @@ import (
 	"embed"
 	"encoding/hex"
 	"fmt"
-	"maps"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -24,7 +22,7 @@ var files embed.FS
 //
 //nolint:gochecknoglobals // they never change
 var (
-	embeddedAssets    = sync.OnceValues(newAssets)
+	embeddedAssets    = sync.OnceValue(newAssets)
 	embeddedTemplates = sync.OnceValues(parseTemplates)
 )
 
@@ -34,25 +32,20 @@ type assets struct {
 	version string // changes with the content, so that browsers can cache it
 }
 
-func newAssets() (*assets, error) {
+func newAssets() *assets {
 	a := &assets{content: map[string]string{"uplot.js": uplot.Script, "uplot.css": uplot.Style, "uplot.LICENSE.txt": uplot.License}}
-	entries, err := files.ReadDir("static")
-	if err != nil {
-		return nil, fmt.Errorf("console: %w", err)
-	}
+	entries, _ := files.ReadDir("static") // Embedded files can always be read.
 	for _, e := range entries {
-		data, err := files.ReadFile("static/" + e.Name())
-		if err != nil {
-			return nil, fmt.Errorf("console: %w", err)
-		}
+		data, _ := files.ReadFile("static/" + e.Name())
 		a.content[e.Name()] = string(data)
 	}
-	sum := sha256.New()
-	for _, name := range slices.Sorted(maps.Keys(a.content)) {
-		sum.Write([]byte(a.content[name]))
+	// A page loads all scripts at once, so that it cannot get them from gateways of different versions.
+	for _, name := range []string{"htmx.min.js", "uplot.js", "forms.js", "console.js", "charts.js"} {
+		a.content["scripts.js"] += a.content[name] + ";\n"
 	}
-	a.version = hex.EncodeToString(sum.Sum(nil)[:6])
-	return a, nil
+	sum := sha256.Sum256(fmt.Append(nil, a.content)) // A map is printed in the order of its keys.
+	a.version = hex.EncodeToString(sum[:6])
+	return a
 }
 
 func (a *assets) url(name string) string { return "static/" + name + "?v=" + a.version }
@@ -64,8 +57,12 @@ func (a *assets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	if r.URL.Query().Get("v") == a.version {
+	switch version := r.URL.Query().Get("v"); {
+	case version == a.version:
 		w.Header().Set("Cache-Control", "max-age=31536000, immutable")
+	case version != "" && strings.HasSuffix(name, ".js"): // The script would not fit the page. A proxy may choose another gateway next.
+		redirect(w, r, with(r.URL), http.StatusTemporaryRedirect)
+		return
 	}
 	http.ServeContent(w, r, name, time.Time{}, strings.NewReader(content))
 }

@@ -1,24 +1,18 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"strconv"
 	"time"
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/api"
-)
-
-const (
-	// fieldExpire is the checkbox that confirms a MessageRetentionPeriod at which messages expire. Its value is that
-	// period, which an action puts into fieldExpiring to show the checkbox.
-	fieldExpire, fieldExpiring = "expire", "expiring"
-	// fieldRaise and fieldRaising do the same for a minimum of partitions that raises the maximum.
-	fieldRaise, fieldRaising = "raise", "raising"
-	// expiryCountTime limits the count of the messages that would expire.
-	expiryCountTime = 3 * time.Second
+	"sqsgate/gateway/auth/policy"
+	"sqsgate/gateway/operator"
 )
 
 // setAttributes sets only the attributes that the user has edited, so that concurrent changes to the others survive.
@@ -37,11 +31,12 @@ func (c *Console) setAttributes(r *http.Request, form input) (string, error) {
 			case a.Name == fieldDeadLetterQueue, a.Name == fieldMaxReceiveCount:
 				redrive = true
 			case a.Name == api.AttrKmsReuse && form.text(a.Name)+form.text(api.AttrKmsKey) == "": // It is hidden with its key.
-			case a.Name == api.AttrPolicy && form.text(a.Name) != "" && !json.Valid([]byte(form.text(a.Name))):
-				form.reject(a.Name, "This is not valid JSON.")
 			case a.Kind == "json":
 				set[a.Name] = form.text(a.Name)
 				_, err := api.CheckQueueAttributes(map[string]string{a.Name: set[a.Name]}, nil, q.FIFO)
+				if err != nil && a.Name == api.AttrPolicy { // The error of SQS may not name the defect.
+					err = cmp.Or(policyDefect(api.Service, set[a.Name]), err)
+				}
 				form.check(a.Name, err)
 			default:
 				set[a.Name] = c.attribute(form, a.Name, q.Attributes)
@@ -58,19 +53,14 @@ func (c *Console) setAttributes(r *http.Request, form input) (string, error) {
 	if set[api.AttrKmsReuse] != "" && form.text(api.AttrKmsKey) == "" {
 		form.reject(api.AttrKmsReuse, "This period needs a %s.", api.AttrKmsKey)
 	}
-	if period := set[api.AttrRetention]; period != "" && form.problems[api.AttrRetention] == "" {
-		c.confirmExpiry(r, form, q, period)
-	}
+	c.confirmRetention(r, form, q, api.AttrRetention, set, consent{Name: "expire", Label: "Let these messages expire"})
+	c.confirmRetention(r, form, q, api.AttrTopicRetention, set, consent{Name: "erase", Label: "Erase these messages"})
 	confirmMinimum(form, q, set)
 
-	if err := form.err(); err != nil {
-		return "", err
-	}
-	if len(set) == 0 {
+	if len(set) == 0 && form.err() == nil {
 		return "", invalid("No attribute was changed.")
 	}
-	notePolicy(form, api.Service, set[api.AttrPolicy])
-	return "", c.call(r, "SetQueueAttributes", map[string]any{"Attributes": set})
+	return "", c.call(r, form, "SetQueueAttributes", map[string]any{"Attributes": set})
 }
 
 // attribute returns the value of a field that is named after a queue attribute. stored is nil for a new queue.
@@ -91,10 +81,22 @@ func confirmMinimum(form input, q *admin.Queue, set map[string]string) {
 	const field = api.AttrMinActivePartitions
 	maximum := api.QueueInt(q.Attributes, api.AttrMaxActivePartitions)
 	raises := maximum > 0 && api.QueueInt(set, field) > maximum && set[api.AttrMaxActivePartitions] == ""
-	if raises && form.problems[field] == "" && form.Get(fieldRaise) != set[field] {
-		form.reject(field, "This exceeds the maximum of %s. Partitions never merge, so more partitions cannot be undone.", formatCount(maximum))
-		form.Set(fieldRaising, set[field])
+	if raises && form.problems[field] == "" {
+		form.ask(field, consent{Name: "raise", Label: "Raise the maximum too", Value: set[field]},
+			"This exceeds the maximum of "+formatCount(maximum)+". Partitions never merge, so more partitions cannot be undone.")
 	}
+}
+
+// policyDefect returns why an access policy is invalid, or nil. An empty text means no policy.
+func policyDefect(service, text string) error {
+	if text == "" {
+		return nil
+	}
+	if err := json.Unmarshal([]byte(text), new(any)); err != nil {
+		return fmt.Errorf("this is not valid JSON: %w", err)
+	}
+	_, defect := policy.Compile(service, text)
+	return defect
 }
 
 // redrivePolicy returns the RedrivePolicy that a form describes, or "" for none.
@@ -103,50 +105,38 @@ func (c *Console) redrivePolicy(r *http.Request, form input, fifo bool) string {
 	if target == "" {
 		return ""
 	}
-	policy, _ := json.Marshal(map[string]any{ // Strings and numbers can always be encoded.
+	text, _ := json.Marshal(map[string]any{ // Strings and numbers can always be encoded.
 		"deadLetterTargetArn": c.opts.Gateway.ARN(target),
 		"maxReceiveCount":     form.number(fieldMaxReceiveCount, 1, api.MaxReceiveCount),
 	})
-	return string(policy)
+	return string(text)
 }
 
-// confirmExpiry rejects a shorter MessageRetentionPeriod at which messages expire at once, until the user confirms it.
-func (c *Console) confirmExpiry(r *http.Request, form input, q *admin.Queue, period string) {
-	seconds, _ := strconv.ParseInt(period, 10, 64) // The form has checked it.
-	if seconds >= api.QueueInt(q.Attributes, api.AttrRetention) || form.Get(fieldExpire) == period {
+// confirmRetention rejects a shorter retention period that would lose messages at once, until the user confirms it.
+// Deleted messages are lost at either period, because they can no longer be replayed.
+func (c *Console) confirmRetention(r *http.Request, form input, q *admin.Queue, field string, set map[string]string, box consent) {
+	seconds, err := strconv.ParseInt(set[field], 10, 64)
+	if err != nil || form.problems[field] != "" || seconds >= api.QueueInt(q.Attributes, field) {
 		return
 	}
-
-	ctx, cancel := context.WithTimeout(r.Context(), expiryCountTime)
-	defer cancel()
+	box.Value = set[field]
 	entry, _ := c.opts.Catalog.Cached(q.Name) // A deleted queue has no messages to count.
-	var expiring int64
-	w := &admin.Walk{Query: admin.MessageQuery{BodyLimit: 1}}
-	for page, err := range admin.Pages(w, c.messagesOf(ctx, r)) {
-		if err != nil { // The count is then a lower bound.
-			break
-		}
-		for i := range page.Messages {
-			born := page.Messages[i].Sent
-			if q.FIFO { // The age of a FIFO dead letter counts from its move.
-				born = page.Messages[i].Arrived
-			}
-			if entry.Restores.ExpiresAt(born, seconds*1000) <= page.Time {
-				expiring++
-			}
+	limit := entry.Restores.ExpiredUpTo(c.opts.Catalog.ServerTime().UnixMilli(), 1000*seconds)
+	ask := func(query admin.MessageQuery, consequence string) {
+		lost := c.countMessages(r, query, "The queue could not be searched in time. Older messages", func(_ *admin.MessageList, m *operator.Message) bool {
+			return m.Arrived <= limit || (field == api.AttrRetention && !q.FIFO && m.Sent <= limit) // See docs/guarantees.md#expiry.
+		})
+		if lost != "" {
+			form.ask(field, box, fmt.Sprintf(consequence, lost, formatAge(float64(seconds))))
 		}
 	}
 
-	subject := formatMessages(expiring) + " will"
-	switch {
-	case w.Done && expiring == 0:
-		return
-	case w.Done:
-	case expiring == 0:
-		subject = "The queue could not be searched in time. Older messages will"
-	default:
-		subject = "At least " + subject
+	if field == api.AttrRetention {
+		ctx, cancel := context.WithTimeout(r.Context(), viewTimeout)
+		defer cancel()
+		if age, err := c.opts.Gateway.AgeAbove(ctx, &entry, time.Duration(seconds)*time.Second); age > 0 || err != nil {
+			ask(admin.MessageQuery{}, "%s will expire at once with a period of %s, and cannot be replayed.")
+		}
 	}
-	form.reject(api.AttrRetention, "%s expire at once with a period of %s, and cannot be replayed.", subject, formatAge(float64(seconds)))
-	form.Set(fieldExpiring, period)
+	ask(admin.MessageQuery{State: operator.StateDeleted, Until: max(limit, 1)}, "%s can be replayed now, but not with a period of %s.")
 }

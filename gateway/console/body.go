@@ -4,9 +4,8 @@ import (
 	"bytes"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
+	"encoding/json/jsontext"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -52,9 +51,11 @@ func showBody(b *operator.Body, match string) shownBody {
 		return shownBody{Preview: preview, Match: human.Lines(match), Forms: []bodyForm{asHex, asText}}
 	}
 	_, found := human.Find(raw, []byte(match))
-	previewed, _ := human.Find([]byte(previewedText(b.Text, match)), []byte(match))
-	if match == "" && isJSONOrItsStart(previewed) {
-		previewed = human.ReadableJSON(previewed)
+	previewed := []byte(previewedText(b.Text, match))
+	if readable := human.ReadableJSON(previewed); !found || bytes.Contains(readable, []byte(match)) {
+		previewed = readable
+	} else {
+		previewed, _ = human.Find(previewed, []byte(match))
 	}
 	shown := shownBody{
 		Preview:      human.Line(compact(fmt.Sprintf("%.*s", previewRunes, fromMatch(string(previewed), match)))),
@@ -77,35 +78,10 @@ func showBody(b *operator.Body, match string) shownBody {
 
 // worthIndenting reports whether text looks like a JSON object or array that stays small if indented.
 func worthIndenting(text []byte) bool {
-	var depth, added int
-	quoted := false
-	for i := 0; i < len(text); i++ {
-		switch c := text[i]; {
-		case quoted && c == '\\':
-			i++
-		case c == '"':
-			quoted = !quoted
-		case quoted:
-		case c == '{', c == '[':
-			depth++
-			added += 4 * depth // for the next line, and the line of the closing bracket
-		case c == '}', c == ']':
-			depth--
-		case c == ',':
-			added += 2 * depth
-		}
-		if depth < 0 || added > maxIndentGrowth*len(text) {
-			return false
-		}
+	added := 0
+	tokens := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	for _, err := tokens.ReadToken(); err == nil; _, err = tokens.ReadToken() {
+		added += 2 * tokens.StackDepth() // At most, each token begins a line.
 	}
-	return added > 0
-}
-
-// isJSONOrItsStart reports whether a text is one JSON value, which may be truncated.
-func isJSONOrItsStart(text []byte) bool {
-	if json.Valid(text) {
-		return true
-	}
-	err := json.NewDecoder(bytes.NewReader(text)).Decode(new(json.RawMessage))
-	return errors.Is(err, io.ErrUnexpectedEOF)
+	return added > 0 && added <= maxIndentGrowth*len(text)
 }

@@ -1,10 +1,24 @@
 package console
 
 import (
+	"strings"
 	"testing"
 
 	"sqsgate/gateway/operator"
 )
+
+func TestBodyIsReadableWithAndWithoutASearch(t *testing.T) {
+	t.Parallel()
+	const plain, notification = `{"k":"beta","t":"\u0417\\new"}`, notificationStart + `{\"k\":\"beta\",\"t\":\"\\u0417\\\\new\"}"}`
+	for _, match := range []string{"", "beta", "З"} {
+		for text, wantJSON := range map[string]string{plain: `"t": "З\\new"`, notification: `\"t\":\"З\\\\new\"`} {
+			shown := showBody(&operator.Body{Text: text}, match)
+			if shown.Preview != `{"k":"beta","t":"З\\new"}` || !strings.Contains(shown.Forms[0].Content, wantJSON) {
+				t.Errorf("a search for %q shows %s as %s and %s", match, text, shown.Preview, shown.Forms[0].Content)
+			}
+		}
+	}
+}
 
 func TestPreviewDecodesOnlyJSON(t *testing.T) {
 	t.Parallel()

@@ -3,6 +3,7 @@ package console
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,15 +27,8 @@ var errUnfinished = errors.New("the change is unfinished")
 
 // buttonActions returns the actions in the order of their buttons. The destructive ones come last.
 func buttonActions() []operator.Action {
-	var harmless, destructive []operator.Action
-	for _, action := range operator.Actions() {
-		if action.Destructive {
-			destructive = append(destructive, action)
-		} else {
-			harmless = append(harmless, action)
-		}
-	}
-	return append(harmless, destructive...)
+	harmless := slices.DeleteFunc(operator.Actions(), func(a operator.Action) bool { return a.Destructive })
+	return append(harmless, slices.DeleteFunc(operator.Actions(), func(a operator.Action) bool { return !a.Destructive })...)
 }
 
 // changeMessages applies a bulk action, such as delete, to the messages that the user has confirmed. If that takes more
@@ -76,6 +70,14 @@ func (c *Console) changeMessages(r *http.Request, form input) (string, error) {
 		return "", invalid("No message was confirmed, so nothing was changed. Check the count, and confirm again.")
 	}
 
+	if done.Total == 0 {
+		done.Total = done.Handled()
+		for _, token := range change.Positions {
+			confirmed, _ := operator.ParsePositions(token) // The change reports a damaged token.
+			done.Total += int64(len(confirmed.List))
+		}
+	}
+
 	repeated, _ := strconv.ParseInt(form.Get(fieldRepeated), 10, 64) // Usually absent, which means 0.
 	change.Tally.Unchanged -= repeated                               // A retry counts already changed messages as unchanged.
 	form.Del(fieldRepeated)
@@ -95,8 +97,9 @@ func (c *Console) changeMessages(r *http.Request, form input) (string, error) {
 		}
 		// If the action fails before it changes anything, the confirmation is shown again, so that the user can
 		// choose another destination.
-		if err == nil || change.Tally.Changed > 0 || done.interrupted {
-			saveProgress(form, changeProgress{action, change.Tally, done.interrupted}, change)
+		if err == nil || continued || change.Tally.Changed > 0 || done.interrupted {
+			unknown := done.interrupted || errors.Is(err, admin.ErrUnavailable)
+			saveProgress(form, changeProgress{action, change.Tally, unknown, done.Total}, change)
 		}
 
 		if err != nil {
@@ -110,6 +113,9 @@ func (c *Console) changeMessages(r *http.Request, form input) (string, error) {
 }
 
 func saveProgress(form input, done changeProgress, change *admin.Change) {
+	if change.Done { // The total is too high if it was counted in the middle of a page.
+		done.Total = done.Handled()
+	}
 	form.Set(fieldProgress, done.String())
 	form.Set(fieldPositions, strings.Join(change.Positions, " "))
 	form.Set(fieldSkippedGroups, change.SkippedGroups)

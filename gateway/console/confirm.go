@@ -39,6 +39,7 @@ type confirmation struct {
 	Warnings     []string
 	Destinations destinations
 	Copies       copyWarnings
+	Oversize     string // the ID of the message that prevents an export
 }
 
 // isSingle reports whether a query identifies a single message, so that the search can stop at the first match.
@@ -79,7 +80,7 @@ func (c *Console) confirmView(ctx context.Context, r *http.Request, p *page) err
 	}
 	shown := &confirmation{Action: action, Back: backLink(r), Shown: sampleSize, Preview: admin.NewPreview(action, p.Queue)}
 	p.Data = shown
-	if p.Progress() != "" {
+	if p.Progress() != nil {
 		return nil
 	}
 

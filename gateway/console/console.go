@@ -32,7 +32,6 @@ const (
 type Console struct {
 	opts           Options
 	mux            *http.ServeMux
-	assets         *assets
 	templates      map[string]*template.Template
 	sessions       *sessions
 	sampler        *sampler
@@ -50,9 +49,6 @@ func New(opts Options) (*Console, error) {
 	c.slots = make(chan struct{}, maxInFlight)
 	c.exports = make(chan struct{}, maxExports)
 	var err error
-	if c.assets, err = embeddedAssets(); err != nil {
-		return nil, err
-	}
 	if c.templates, err = embeddedTemplates(); err != nil {
 		return nil, err
 	}
@@ -68,7 +64,7 @@ func (c *Console) route() {
 	for _, path := range []string{"/{$}", "/ui", "/ui/queues", "/ui/queues/{$}"} {
 		c.mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) { redirect(w, r, homeLink, http.StatusFound) })
 	}
-	c.mux.Handle(assetPath, c.assets)
+	c.mux.Handle(assetPath, embeddedAssets())
 	c.mux.HandleFunc("/ui/sign-in", c.signIn)
 	c.mux.HandleFunc("/ui/session", c.renewCSRFToken)
 	c.mux.Handle("/ui/{$}", c.page(c.queuesView, map[string]action{"create": c.createQueue}))
@@ -101,7 +97,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (c *Console) Reject(w http.ResponseWriter, r *http.Request, reason error) {
 	secure(w.Header())
 	if strings.HasPrefix(r.URL.Path, assetPath) { // The page below needs its style sheet.
-		c.assets.ServeHTTP(w, r)
+		embeddedAssets().ServeHTTP(w, r)
 		return
 	}
 	c.fail(w, r, &page{}, &failure{http.StatusForbidden, "The console is locked", "To use the console, " + reason.Error() + "."})

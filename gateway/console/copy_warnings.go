@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 
 	"sqsgate/gateway/admin"
@@ -52,11 +53,16 @@ func (c *Console) copyWarningsView(ctx context.Context, r *http.Request, p *page
 	}
 
 	p.template = "copy-warnings"
-	p.Data = c.warnOfCopies(ctx, r, operator.Copies{
-		To:      cmp.Or(p.Params.Get("to"), p.Params.Get("destination")),
-		Origins: origins,
-		Replay:  p.Params.Has("replay_since"),
-		Since:   since,
-	})
+	to := cmp.Or(p.Params.Get("to"), p.Params.Get("destination"))
+	warnings := c.warnOfCopies(ctx, r, operator.Copies{To: to, Origins: origins, Replay: p.Params.Has("replay_since"), Since: since})
+	if to == "" && p.Params.Has("destination") { // Only the form of a move task has this field, and it has no preview.
+		stranded := c.countMessages(r, admin.MessageQuery{}, "", func(page *admin.MessageList, m *operator.Message) bool {
+			return !isDeadLetter(*m) || slices.Contains(page.InvalidSources, m.DeadLetterSource)
+		})
+		if stranded != "" {
+			warnings.Sentences = append(warnings.Sentences, stranded+" will make the redrive fail, unless you choose a destination: "+admin.SkipNoSource+".")
+		}
+	}
+	p.Data = warnings
 	return nil
 }

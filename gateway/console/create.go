@@ -12,6 +12,8 @@ import (
 
 const fifoSuffix = ".fifo"
 
+var errFIFOName = errors.New("a name with .fifo needs the type FIFO")
+
 type newQueue struct {
 	name              string
 	fifo, receiveOnly bool
@@ -29,9 +31,11 @@ func newQueueOf(name, kind string) (newQueue, error) {
 		return newQueue{}, invalid("The name of a receive-only queue is its topic, an @ and a new consumer, such as orders@audit.")
 	case kind == "receive-only" && fifoTopic:
 		return newQueue{}, invalid("The queues of a topic whose name ends in .fifo accept sends. Choose the type FIFO.")
+	case kind == "standard" && (fifoTopic || strings.HasSuffix(consumer, fifoSuffix)):
+		return newQueue{}, errFIFOName
 	case fifoTopic:
 		return newQueue{name: name, fifo: true}, nil
-	case consumer != "" && (kind == "fifo" || kind == "receive-only" || strings.HasSuffix(consumer, fifoSuffix)):
+	case consumer != "" && (kind == "fifo" || kind == "receive-only"):
 		return newQueue{name: strings.TrimSuffix(name, fifoSuffix) + fifoSuffix, fifo: true, receiveOnly: true}, nil
 	case kind == "fifo" && name != "":
 		return newQueue{name: topic + fifoSuffix, fifo: true}, nil

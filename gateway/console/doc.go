@@ -6,8 +6,8 @@
 //
 // An action reads its form through an input, which collects the problems of all fields. A field that shows a stored value
 // has a hidden twin with that value, so that the action changes only what the user has edited. static/forms.js shows each
-// problem at its field, and sends the unsaved input of the other forms along, to restore it on the next page. It
-// posts forms with fetch, so that a broken connection leaves the page as it is.
+// problem at its field, and sends the unsaved input of the other forms along, to restore it on the next page. htmx
+// posts a form and disables the page until the response. A broken connection leaves the page as it was.
 //
 // Long searches and bulk actions run in steps, each of which is a request that carries the progress. A confirmation
 // page stores the positions of the messages that it counts in its form, and the action applies only to those
@@ -16,7 +16,7 @@
 // The Content-Security-Policy allows no inline script or style, and templates pass all client-supplied
 // text through the functions line or lines. All links are relative.
 //
-// static/htmx.min.js is dist/htmx.min.js of the npm package htmx.org 2.0.11, unchanged.
+// static/htmx.min.js is dist/htmx.min.js of the npm package htmx.org 4.0.2, unchanged.
 //
 // The only state is the history of queue depths, sends, splits and topic loads. The sampler fills it
 // from one goroutine that follows the queues in use, and from a bounded number of goroutines that count

@@ -3,7 +3,6 @@ package console
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"strconv"
@@ -11,7 +10,6 @@ import (
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/operator"
-	"sqsgate/internal/human"
 )
 
 const (
@@ -39,8 +37,9 @@ func (c *Console) exportView(ctx context.Context, r *http.Request, p *page) erro
 
 	query.BodyLimit = 1
 	shown.Search, err = c.search(r, admin.Walk{Query: query}, 0, c.messagesOf(ctx, r).whole)
-	if incomplete, ok := errors.AsType[*failure](err); ok { // A step cannot show an error page.
-		p.Error = incomplete.title + ". " + incomplete.text
+	if tooLarge, ok := errors.AsType[oversize](err); ok { // A step cannot show an error page.
+		shown.Oversize = string(tooLarge)
+		p.Error = "The export would be incomplete. " + err.Error()
 		return nil
 	}
 	return err
@@ -88,6 +87,14 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// oversize is the ID of a message that is too large for an export.
+type oversize string
+
+func (id oversize) Error() string {
+	return "The message " + string(id) + " exceeds 2 MiB of body, 1 MiB of attributes or 64 KiB of metadata. " +
+		"Save it with an SQS or Topic API client before you delete it. sqsgate peek can export the other messages."
+}
+
 // whole is a pageSource that rejects a message that an export would truncate, because the user may delete the original
 // after exporting it.
 func (all pageSource) whole(query admin.MessageQuery) (*admin.MessageList, error) {
@@ -98,9 +105,7 @@ func (all pageSource) whole(query admin.MessageQuery) (*admin.MessageList, error
 	for _, m := range page.Messages {
 		m.Body.Truncated = m.Body.Size > operator.MaxBodyLimit // The query may have a lower limit.
 		if m.Truncated() {
-			text := fmt.Sprintf("The message %s exceeds 2 MiB of body, 1 MiB of attributes or 64 KiB of metadata. "+
-				"Save it with an SQS or Topic API client before you delete it. sqsgate peek can export the other messages.", human.Line(m.ID))
-			return nil, &failure{http.StatusConflict, "The export would be incomplete", text}
+			return nil, oversize(m.ID)
 		}
 	}
 	return page, nil

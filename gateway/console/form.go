@@ -25,63 +25,59 @@ type action func(r *http.Request, form input) (next string, err error)
 // caller renders the page again: the action has failed or needs another request, or other forms have unsaved input.
 func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions map[string]action) bool {
 	form, err := readForm(w, r)
-	if err != nil {
-		c.fail(w, r, p, err)
-		return true
-	}
-
-	// Signing out needs the CSRF token too, but it must work on a read-only console.
 	name := form.Get("do")
+	status := http.StatusSeeOther
+	if r.Header.Get(postHeader) != "" { // fetch would follow a redirect, so the page would load twice.
+		status = http.StatusNoContent
+	}
 	switch {
+	case err != nil:
+		c.fail(w, r, p, err)
 	case !hmac.Equal([]byte(form.Get("csrf")), []byte(p.CSRF)):
 		c.deny(w, r, "missing or wrong CSRF token", "The form's CSRF token is missing or out of date. Reload the page and try again.")
-		return true
-	case name == "sign-out":
+	case name == "sign-out": // It needs the CSRF token too, but must work on a read-only console.
 		c.sessions.end(r)
 		setCookie(w, r, "")
-		redirect(w, r, homeLink, http.StatusSeeOther)
-		return true
+		redirect(w, r, homeLink, status)
 	case c.opts.ReadOnly:
 		c.deny(w, r, "the console is read-only", "The console is read-only, because the gateway runs with --console-read-only.")
-		return true
 	case actions[name] == nil:
 		c.fail(w, r, p, invalid("This page has no action %.64q.", name))
-		return true
 	case c.posts.repeats(r.Header.Get(postHeader)): // forms.js takes any response that is no page for a lost one.
 		http.Error(w, "This request has arrived before.", http.StatusConflict)
-		return true
+	default:
+		next := p.run(r, actions[name], newInput(form))
+		if next == "" {
+			return false
+		}
+		redirect(w, r, next, status)
 	}
+	return true
+}
 
+// run runs an action, and returns the link to redirect to. If it returns "", it has prepared the page instead.
+func (p *page) run(r *http.Request, do action, form input) string {
 	ctx, cancel := context.WithTimeout(r.Context(), actionTimeout)
 	defer cancel()
-	next, err := actions[name](r.WithContext(ctx), newInput(form))
+	next, err := do(r.WithContext(ctx), form)
 	p.Drafts = form.Get("drafts")
 	if err == nil {
 		next = cmp.Or(next, p.Self)
-		done := cmp.Or(form.Get(fieldProgress), form.Get(fieldCaution), name)
+		done := cmp.Or(form.Get(fieldProgress), form.Get(fieldCaution), form.Get("do"))
 		if next == p.Self && p.Drafts != "" { // A redirect would lose the drafts.
 			p.Notice, p.Caution = notice(done)
-			return false
+			return ""
 		}
-
-		separator := "?"
-		if strings.Contains(next, "?") {
-			separator = "&"
-		}
-		status := http.StatusSeeOther
-		if r.Header.Get(postHeader) != "" { // fetch would follow a redirect, so the page would load twice.
-			status = http.StatusNoContent
-		}
-		redirect(w, r, next+separator+"done="+url.QueryEscape(done), status)
-		return true
+		return withParameter(next, "done", done)
 	}
 
-	err = atField(err, form)
+	err = atField(err, form.Values)
 	p.Problems, _ = errors.AsType[problems](err)
 	p.status = http.StatusBadRequest
 	p.Error = describe(err)
-	p.Failed = name
-	p.form = form
+	p.Failed = form.Get("do")
+	p.form = form.Values
+	p.Consents = form.consents
 	p.Notice = ""
 
 	rejection, ok := errors.AsType[*api.Error](err)
@@ -92,7 +88,7 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions m
 		p.status = http.StatusOK
 		p.Error = ""
 	}
-	return false
+	return ""
 }
 
 // readForm returns the posted fields. It undoes the conversion of line breaks to CRLF by browsers.

@@ -35,6 +35,7 @@ func formats() template.FuncMap {
 		"compact":    compact,
 		"grouped":    groupCounts,
 		"segments":   segments,
+		"sourceless": func(warning string) bool { return strings.Contains(warning, admin.SkipNoSource) },
 		"queuePath":  queuePath, "topicPath": topicPath,
 		"groupPath": func(queue, group string) string {
 			return queuePath(queue) + "/messages?group=" + url.QueryEscape(group)

@@ -26,9 +26,29 @@ type input struct {
 	problems problems
 	// likely has problems that the action checks more thoroughly. They are reported only along with others.
 	likely problems
+	// questions say what valid values would lose. The user answers with a checkbox in consents, or by submitting again.
+	questions problems
+	consents  map[string]*consent
 }
 
-func newInput(form url.Values) input { return input{form, problems{}, problems{}} }
+// consent is a checkbox that accepts the consequences of one Value of a field.
+type consent struct {
+	Name, Label, Value string
+	Given              bool
+}
+
+func newInput(form url.Values) input {
+	return input{form, problems{}, problems{}, problems{}, map[string]*consent{}}
+}
+
+// ask rejects a field until the user ticks a checkbox. If the form is shown again, the checkbox stays ticked.
+func (in input) ask(field string, box consent, question string) {
+	box.Given = in.Get(box.Name) == box.Value
+	in.consents[field] = &box
+	if !box.Given {
+		in.questions[field] += " " + question
+	}
+}
 
 // reject records a problem, unless the field has one already.
 func (in input) reject(field, format string, args ...any) {
@@ -46,10 +66,13 @@ func (in input) check(field string, err error) {
 }
 
 func (in input) err() error {
-	if len(in.problems) == 0 {
+	if len(in.problems)+len(in.questions) == 0 {
 		return nil
 	}
 	maps.Copy(in.likely, in.problems)
+	for field, question := range in.questions {
+		in.likely[field] = strings.TrimSpace(in.likely[field] + question)
+	}
 	return in.likely
 }
 
@@ -68,7 +91,7 @@ func (in input) edited(field, stored string) bool {
 
 	stored = strings.TrimSpace(strings.ReplaceAll(stored, "\r\n", "\n"))
 	if in.Has(wasPrefix+field) && stored != was && stored != in.text(field) {
-		in.reject(field, "Meanwhile, this was changed to “%s”. Save again to replace that value.", stored)
+		in.questions[field] = " Meanwhile, this was changed to “" + stored + "”. Save again to replace that value."
 		in.Set(wasPrefix+field, stored)
 	}
 	return true
@@ -85,12 +108,12 @@ func (in input) number(field string, lowest, highest int64) int64 {
 	return n
 }
 
-// confirm rejects the form unless the user has typed the name of the queue or topic.
-func (in input) confirm(kind, name string) error {
+// confirmed returns the form, which has a problem unless the user has typed the name of the queue or topic.
+func (in input) confirmed(kind, name string) input {
 	if in.text("confirm") != name {
 		in.reject("confirm", "This is not the %s's name.", kind)
 	}
-	return in.err()
+	return in
 }
 
 // body returns the body of a new message.

@@ -53,7 +53,7 @@ func with(u *url.URL, pairs ...string) string {
 	return strings.TrimSuffix("./"+strings.TrimPrefix(u.EscapedPath(), root)+"?"+query.Encode(), "?")
 }
 
-// withParameter adds a parameter to a link that has a query string.
+// withParameter adds a parameter to a link.
 func withParameter(link, name, value string) string {
 	link, query, _ := strings.Cut(link, "?")
 	values, _ := url.ParseQuery(query) // Cannot fail: the console built the link.

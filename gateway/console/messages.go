@@ -27,7 +27,8 @@ const (
 // messageList is a page of messages, and of the blocked groups of a FIFO queue.
 type messageList struct {
 	*search
-	queue, back string
+	queue string
+	Back  string // the link to return to after an action
 	// FirstPage is the link that repeats the search, and Listed is the time of this one in Unix milliseconds.
 	FirstPage string
 	Listed    int64
@@ -45,9 +46,6 @@ func (*messageList) Actions() []operator.Action { return buttonActions() }
 
 // Matched counts the matches of the whole search so far.
 func (l *messageList) Matched() int64 { return l.earlier + l.Found }
-
-// Back returns the link to return to after an action.
-func (l *messageList) Back() string { return l.back }
 
 // Link returns the link that exports the selected messages or applies an action to them. path is
 // relative to the queue's page.
@@ -160,10 +158,10 @@ func (c *Console) messagesView(ctx context.Context, r *http.Request, p *page) er
 // listMessages returns the page of messages that the URL's parameters select. A non-empty state overrides the URL's
 // state filter.
 func (c *Console) listMessages(ctx context.Context, r *http.Request, p *page, state string) (*messageList, error) {
-	list := &messageList{queue: p.Queue.Name, back: p.Self, Listed: p.Queue.Time}
+	list := &messageList{queue: p.Queue.Name, Back: p.Self, Listed: p.Queue.Time}
 	list.FirstPage = with(r.URL, "after", "", "progress", "", "earlier", "")
 	if polling(r) { // This request extends a list that began earlier.
-		list.back = list.FirstPage
+		list.Back = list.FirstPage
 	}
 	_, _ = fmt.Sscan(p.Params.Get("earlier"), &list.earlier) // Empty on the first page.
 	rows := make(map[operator.Position]string)
@@ -193,7 +191,7 @@ func (c *Console) listMessages(ctx context.Context, r *http.Request, p *page, st
 	for i := range list.Messages {
 		m := &list.Messages[i]
 		if !p.ReadOnly {
-			m.Back = list.back
+			m.Back = list.Back
 		}
 		if list.Tickable {
 			m.Row = rows[m.Position()]

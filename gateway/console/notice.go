@@ -1,9 +1,6 @@
 package console
 
-import (
-	"sqsgate/gateway/auth/policy"
-	"sqsgate/gateway/operator"
-)
+import "sqsgate/gateway/operator"
 
 // An action that has succeeded, but maybe not as the user expects, sets the form field "caution" to one of these values.
 const (
@@ -13,7 +10,6 @@ const (
 	cautionMaybeDuplicate = "maybe-duplicate"
 	cautionNewTopic       = "new-topic"
 	cautionOldMessages    = "old-messages"
-	cautionInvalidPolicy  = "invalid-policy"
 )
 
 // noteSend chooses the notice that is shown after SendMessage or Publish.
@@ -27,18 +23,11 @@ func noteSend(form input, outcome operator.SendOutcome) {
 	}
 }
 
-// notePolicy chooses the notice that is shown after a Policy is saved. An empty text means no policy.
-func notePolicy(form input, service, text string) {
-	if _, defect := policy.Compile(service, text); text != "" && defect != nil {
-		form.Set(fieldCaution, cautionInvalidPolicy)
-	}
-}
-
 // notice returns the text that follows a successful action. The URL only names the action or holds its
 // result counts, so that a link cannot inject text into the page.
 func notice(action string) (text string, caution bool) {
 	if t, ok := parseProgress(action); ok {
-		return t.Summary(), t.Changed == 0
+		return t.Outcome(), t.Changed == 0 || t.Left() > 0 || t.interrupted
 	}
 
 	switch action {
@@ -48,8 +37,6 @@ func notice(action string) (text string, caution bool) {
 		return "The message was accepted. It was dropped as a duplicate if its deduplication ID was used in the last five minutes.", true
 	case cautionOldMessages:
 		return "The queue was created on an existing topic. It starts with the topic's old messages, even those that an earlier queue deleted or purged.", true
-	case cautionInvalidPolicy:
-		return "The policy was saved, but it is invalid. The invalid part can deny access, but never grants it. The gateway's log names the defect.", true
 	case cautionNewTopic:
 		return "The queue was created with a new topic, because no topic had that name. To read an existing topic, check the name.", true
 	}

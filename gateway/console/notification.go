@@ -2,14 +2,19 @@ package console
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"strings"
+
+	"sqsgate/internal/human"
 )
 
 // previewedText returns the part of a body that a list previews. All SNS notifications begin alike, so for them it
 // is the published message, unless the searched text occurs only in the JSON around that message.
 func previewedText(body, match string) string {
 	message := notificationMessage(body)
-	if message == "" || (strings.Contains(body, match) && !strings.Contains(message, match)) {
+	_, inBody := human.Find([]byte(body), []byte(match))
+	_, inMessage := human.Find([]byte(message), []byte(match))
+	if message == "" || (inBody && !inMessage) {
 		return body
 	}
 	return message
@@ -30,7 +35,8 @@ func notificationMessage(body string) string {
 			return ""
 		}
 		if name == "Message" && isNotification && hasTopic {
-			return leadingString(strings.TrimLeft(body[dec.InputOffset():], ": \t\r\n"))
+			message, _ := jsontext.AppendUnquote(nil, strings.TrimLeft(body[dec.InputOffset():], ": \t\r\n")) // It decodes up to the string's end.
+			return string(message)
 		}
 
 		var value string
@@ -39,21 +45,6 @@ func notificationMessage(body string) string {
 		}
 		isNotification = isNotification || (name == "Type" && value == "Notification")
 		hasTopic = hasTopic || name == "TopicArn"
-	}
-	return ""
-}
-
-// leadingString decodes the JSON string with which a text begins, or returns "". The text may end inside the string,
-// and even inside an escape sequence.
-func leadingString(text string) string {
-	const longestEscape = len(`\u0000`)
-	for dropped := range min(longestEscape, len(text)) {
-		closed := text[:len(text)-dropped] + `"`
-
-		var value string
-		if json.NewDecoder(strings.NewReader(closed)).Decode(&value) == nil {
-			return value
-		}
 	}
 	return ""
 }

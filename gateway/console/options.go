@@ -50,6 +50,8 @@ type Gateway interface {
 	openCounter
 	// DeadLetterQueues returns the names that the redrive policies of queues and subscriptions target.
 	DeadLetterQueues() map[string]bool
+	// AgeAbove returns the age of a pending message that is older than limit, or 0 if there is none.
+	AgeAbove(ctx context.Context, q *catalog.Queue, limit time.Duration) (time.Duration, error)
 	// FIFORate returns the messages per second that a partition of a FIFO queue accepts.
 	FIFORate() int
 	// ARN returns the ARN of a queue, and NameOfARN the queue's name in an ARN, or "".

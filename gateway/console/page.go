@@ -40,6 +40,8 @@ type page struct {
 	form                  url.Values
 	// Problems belong to the failed form, and SearchProblems to the form that selects messages.
 	Problems, SearchProblems problems
+	// Consents has the checkboxes that answer the failed form's questions, by the field that they belong to.
+	Consents map[string]*consent
 	// Drafts is the unsaved input of the page's other forms. Only forms.js reads it.
 	Drafts string
 	// Caution shows Notice as a warning, because the action may not have done what the user expects.
@@ -51,6 +53,7 @@ type page struct {
 	ReceiveOnly bool         // Queue accepts no sends
 	Deletes     string       // what DeleteQueue would remove; see deletionOf
 	Doubt       string       // why the consumer may belong to another application
+	BadPolicy   error        // the defect of the queue's or topic's stored Policy
 	Data        any          // specific to each page
 }
 
@@ -113,12 +116,7 @@ func (p *page) ErrorOf(action string) string {
 
 // parseTemplates combines each page's template with those in templates/shared.
 func parseTemplates() (map[string]*template.Template, error) {
-	a, err := embeddedAssets()
-	if err != nil {
-		return nil, err
-	}
-
-	shared, err := template.New("layout.html").Funcs(formats()).Funcs(template.FuncMap{"asset": a.url}).ParseFS(files, "templates/shared/*.html")
+	shared, err := template.New("layout.html").Funcs(formats()).Funcs(template.FuncMap{"asset": embeddedAssets().url}).ParseFS(files, "templates/shared/*.html")
 	if err != nil {
 		return nil, fmt.Errorf("console: %w", err)
 	}
@@ -184,6 +182,8 @@ func explain(r *http.Request, err error) *failure {
 	switch {
 	case errors.Is(err, admin.ErrNoQueue):
 		return &failure{http.StatusNotFound, "The queue does not exist", fmt.Sprintf("There is no queue named %.512s. It may have been deleted.", queueName(r))}
+	case errors.As(err, new(oversize)):
+		return &failure{http.StatusConflict, "The export would be incomplete", err.Error()}
 	case errors.Is(err, admin.ErrInvalidQuery):
 		err = invalid("%s", describe(err))
 	case errors.Is(err, admin.ErrNotReady), errors.Is(err, admin.ErrUnavailable), errors.Is(err, context.DeadlineExceeded):

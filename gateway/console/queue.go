@@ -64,6 +64,7 @@ func (c *Console) ofQueue(show view) view {
 		p.Title = p.Queue.Name
 		q, _ := c.opts.Catalog.Cached(p.Queue.Name)
 		p.ReceiveOnly = receiveOnly(&q)
+		p.BadPolicy = policyDefect(api.Service, p.Queue.Attributes[api.AttrPolicy])
 		if !c.opts.ReadOnly && !isLiveUpdate(r) { // Only then does the page have the delete dialog.
 			p.Doubt = c.doubtAbout(ctx, &q)
 			p.Deletes = c.deletionOf(ctx, p.Queue.Name, p.Doubt)

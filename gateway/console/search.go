@@ -10,8 +10,9 @@ import (
 	"sqsgate/gateway/operator"
 )
 
-// stepTime is how long one request keeps asking for further pages of a search or a bulk action.
-const stepTime = time.Second
+// stepTime is how long one request keeps asking for further pages of a search or a bulk action. countTime limits the
+// count of the messages that a question or a warning is about.
+const stepTime, countTime = time.Second, 3 * time.Second
 
 // step limits how much of a long search or bulk action one HTTP request performs.
 type step struct {
@@ -58,6 +59,32 @@ func (c *Console) messagesOf(ctx context.Context, r *http.Request) pageSource {
 	return func(query admin.MessageQuery) (*admin.MessageList, error) {
 		return c.opts.Gateway.Messages(ctx, queueName(r), query)
 	}
+}
+
+// countMessages returns how many selected messages meet a condition, as in "3 messages", or "" for none. It returns
+// ifUnknown if the search ends early without finding one.
+func (c *Console) countMessages(r *http.Request, query admin.MessageQuery, ifUnknown string, meets func(*admin.MessageList, *operator.Message) bool) string {
+	ctx, cancel := context.WithTimeout(r.Context(), countTime)
+	defer cancel()
+	query.BodyLimit = 1
+	w := &admin.Walk{Query: query}
+	var n int64
+	for page, err := range admin.Pages(w, c.messagesOf(ctx, r)) {
+		for i := 0; err == nil && i < len(page.Messages); i++ {
+			if meets(page, &page.Messages[i]) {
+				n++
+			}
+		}
+	}
+	switch {
+	case n > 0 && w.Done:
+		return formatMessages(n)
+	case n > 0:
+		return "At least " + formatMessages(n)
+	case w.Done:
+		return ""
+	}
+	return ifUnknown
 }
 
 // search starts or continues a message search, which can span several HTTP requests. Across all of them, it returns at

@@ -87,7 +87,7 @@ func atField(err error, form url.Values) error {
 	fields := map[string]string{
 		api.AttrRedrivePolicy: fieldDeadLetterQueue, "Endpoint": "queue", "Too many tags": "key",
 		"Message must": "body", "Message too long": "body", "message attribute": "attributes", "Invalid characters": "attributes",
-		"destination": "destination", "target queue": "to", "no partition": "partition",
+		"destination": "destination", "target queue": "to", "no partition": "partition", "under this name": "name",
 	}
 	candidates := []string{parameter, fields[parameter]}
 	for _, phrase := range slices.Sorted(maps.Keys(fields)) {

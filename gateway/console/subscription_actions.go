@@ -68,10 +68,7 @@ func (c *Console) subscribe(r *http.Request, form input) (string, error) {
 	if attributes[sns.AttrFilterPolicy] == "" {
 		delete(attributes, sns.AttrFilterPolicyScope)
 	}
-	if err := form.err(); err != nil {
-		return "", err
-	}
-	return "", c.callSNS(r, "Subscribe", withAttributes(url.Values{"Protocol": {"sqs"}, "Endpoint": {c.opts.Gateway.ARN(queue)}}, attributes))
+	return "", c.callSNS(r, form, "Subscribe", withAttributes(url.Values{"Protocol": {"sqs"}, "Endpoint": {c.opts.Gateway.ARN(queue)}}, attributes))
 }
 
 // editSubscription changes only the settings that the user has edited.
@@ -98,5 +95,5 @@ func (c *Console) editSubscription(r *http.Request, form input) (string, error) 
 }
 
 func (c *Console) unsubscribe(r *http.Request, form input) (string, error) {
-	return "", c.callSNS(r, "Unsubscribe", url.Values{"SubscriptionArn": {form.Get("subscription")}})
+	return "", c.callSNS(r, form, "Unsubscribe", url.Values{"SubscriptionArn": {form.Get("subscription")}})
 }

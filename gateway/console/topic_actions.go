@@ -16,8 +16,11 @@ func (c *Console) topicActions() map[string]action {
 	}
 }
 
-// callSNS runs an SNS action on the topic named in the request's URL.
-func (c *Console) callSNS(r *http.Request, action string, params url.Values) error {
+// callSNS runs an SNS action on the topic named in the request's URL, unless the form has a problem.
+func (c *Console) callSNS(r *http.Request, form input, action string, params url.Values) error {
+	if err := form.err(); err != nil {
+		return err
+	}
 	name := r.PathValue("name")
 	params.Set("TopicArn", c.opts.Gateway.TopicARN(name))
 	return c.opts.Gateway.CallSNS(r, c.event(r, "sns:"+action, name), params)
@@ -39,9 +42,11 @@ func withAttributes(params url.Values, attributes map[string]string) url.Values 
 func (c *Console) createTopic(r *http.Request, form input) (string, error) {
 	name := form.text("name")
 	attributes := map[string]string{}
-	if form.Get("type") == "fifo" || strings.HasSuffix(name, ".fifo") {
-		name = strings.TrimSuffix(name, ".fifo") + ".fifo"
+	if form.Get("type") == "fifo" {
+		name = strings.TrimSuffix(name, fifoSuffix) + fifoSuffix
 		attributes["FifoTopic"] = "true"
+	} else if strings.HasSuffix(name, fifoSuffix) {
+		return "", problems{"name": describe(errFIFOName)}
 	}
 	if !sns.ValidName(name) {
 		return "", problems{"name": "Use 1 to 256 letters, digits, hyphens and underscores." + suffixHint(name)}
@@ -53,10 +58,7 @@ func (c *Console) createTopic(r *http.Request, form input) (string, error) {
 }
 
 func (c *Console) deleteTopic(r *http.Request, form input) (string, error) {
-	if err := form.confirm("topic", r.PathValue("name")); err != nil {
-		return "", err
-	}
-	return "./topics", c.callSNS(r, "DeleteTopic", url.Values{})
+	return "./topics", c.callSNS(r, form.confirmed("topic", r.PathValue("name")), "DeleteTopic", url.Values{})
 }
 
 func (c *Console) setTopicPolicy(r *http.Request, form input) (string, error) {
@@ -67,11 +69,7 @@ func (c *Console) setTopicPolicy(r *http.Request, form input) (string, error) {
 	if !form.edited("Policy", t.Attributes["Policy"]) {
 		return "", invalid("The policy was not changed.")
 	}
-	if err := form.err(); err != nil {
-		return "", err
-	}
-	notePolicy(form, sns.Service, form.text("Policy"))
-	return "", c.callSNS(r, "SetTopicAttributes", url.Values{"AttributeName": {"Policy"}, "AttributeValue": {form.text("Policy")}})
+	return "", c.callSNS(r, form, "SetTopicAttributes", url.Values{"AttributeName": {"Policy"}, "AttributeValue": {form.text("Policy")}})
 }
 
 func (c *Console) publish(r *http.Request, form input) (string, error) {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/sns"
 	"sqsgate/gateway/sns/topics"
 )
 
@@ -62,6 +63,7 @@ func (c *Console) topicView(ctx context.Context, r *http.Request, p *page) error
 	shown := topicOverview{Overview: t, HasQueue: c.opts.Catalog.Has}
 	shown.Rows, shown.Pager = paginate(r, t.List)
 	p.Data = shown
+	p.BadPolicy = policyDefect(sns.Service, t.Attributes["Policy"])
 	p.Suggestions = c.suggestions(r, func(q *catalog.Queue) bool { return t.FIFO || !q.FIFO })
 	return nil
 }

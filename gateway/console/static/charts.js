@@ -27,7 +27,7 @@
     return Math.max(high ?? 0, ...limits.filter((value) => value <= 5 * high));
   }
 
-  const allSeries = () => JSON.parse(document.getElementById("live").dataset.series);
+  const allSeries = () => JSON.parse(htmx.find("#live").dataset.series);
 
   // markSplits draws a line for each split. Of splits that are close together, only the last has a label.
   function markSplits(u) {
@@ -74,11 +74,11 @@
     return ["time", ...lines.map(([name]) => name)].map((name) => series[name] ?? []);
   }
 
-  for (const element of document.querySelectorAll("[data-chart]")) {
+  for (const element of htmx.findAll("[data-chart]")) {
     const kind = kinds[element.dataset.chart];
     const chart = new uPlot({ ...size(element), ...options(kind) }, data(kind), element);
     new ResizeObserver(() => element.clientWidth !== chart.width && chart.setSize(size(element))).observe(element);
-    document.addEventListener("htmx:afterSettle", () => chart.setData(data(kind)));
+    htmx.on("htmx:after:settle", () => chart.setData(data(kind)));
     matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => chart.redraw());
   }
 })();

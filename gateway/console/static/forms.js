@@ -1,189 +1,182 @@
 // Dialogs and forms. Input stays in the page or travels in a form, and never goes into the browser's storage or a URL.
 "use strict";
 (() => {
-  const forms = () => [...document.querySelectorAll("main form")];
   const nameOf = (form) => form.elements.do?.value ?? form.getAttribute("id");
   const twinOf = (field) => field.form.elements["was." + field.name];
-  const element = (tag, className, textContent) => Object.assign(document.createElement(tag), { className, textContent });
-  const hidden = (name, value) => Object.assign(document.createElement("input"), { type: "hidden", name, value });
+  const element = (tag, properties) => Object.assign(document.createElement(tag), properties);
   const reveal = (field) => field.closest("details")?.setAttribute("open", "");
+  const busy = () => htmx.find("form.htmx-request");
+  htmx.find("#unscripted").remove();
 
-  const isEdited = (field) => {
-    if (field.type === "hidden" || field.type === "checkbox" || !field.name || field.name === "confirm") return false;
-    if (twinOf(field)) return field.value !== twinOf(field).value.replaceAll("\r\n", "\n");
-    if (field.form.querySelector("[data-failed]")) return true;
-    return field.value !== (field.defaultValue ?? (field.querySelector("[selected]") ?? field.options[0]).value);
-  };
+  // The defaults of a form that has failed are the user's input. A subscription's dialog is blank until it opens.
+  const defaultOf = (field) => field.defaultValue ?? (field.querySelector("[selected]") ?? field.options[0]).value;
+  const initialOf = (field) => twinOf(field)?.value.replaceAll("\r\n", "\n") ?? (field.form.querySelector("[data-failed]") ? "" : defaultOf(field));
+  const editedIn = (parent) => [...parent.querySelectorAll("[name]:not(button, [type=hidden], [type=checkbox], [readonly], [name=confirm])")]
+    .filter((field) => field.value !== initialOf(field) && field.form.elements.subscription?.value !== "");
 
-  // A draft is a form's name, a field's name and its value. The dialogs of a subscription are filled when they open.
-  const draftsBeside = (submitted) => forms()
-    .filter((form) => form !== submitted && nameOf(form) && !(form.elements.subscription && !form.closest("[open]")))
-    .flatMap((form) => [...form.elements].filter(isEdited))
+  // A draft is a form's name, a field's name and its value.
+  const draftsBeside = (submitted) => htmx.findAll("main form")
+    .filter((form) => form !== submitted && nameOf(form) && editedIn(form).length)
+    .flatMap((form) => form.elements.subscription ? [form.elements.subscription, ...form.querySelectorAll("label [name]")] : editedIn(form))
     .flatMap((field) => twinOf(field) ? [field, twinOf(field)] : [field])
     .map((field) => [nameOf(field.form), field.name, field.value]);
 
-  for (const [formName, name, value] of JSON.parse(document.querySelector("main").dataset.drafts ?? "[]")) {
-    const form = forms().find((other) => nameOf(other) === formName);
+  for (const [formName, name, value] of JSON.parse(htmx.find("main").dataset.drafts ?? "[]")) {
+    const form = htmx.findAll("main form").find((other) => nameOf(other) === formName);
     const field = form?.elements[name];
     if (!field?.form) {
-      if (!name.startsWith("was.")) document.getElementById("failure")?.append(element("p", "value unsaved", `${name}: ${value}`));
+      if (!name.startsWith("was.")) htmx.find("#failure")?.append(element("p", { className: "value unsaved", textContent: `${name}: ${value}` }));
       continue;
     }
     field.value = value;
     reveal(field);
-    if (form.method === "post" && !form.querySelector(".unsaved")) form.append(element("small", "unsaved", "Not submitted yet."));
+    if (form.elements.csrf && !form.querySelector(".unsaved")) form.append(element("small", { className: "unsaved", textContent: "Not submitted yet." }));
   }
 
   // Shows a number of seconds or bytes in its largest unit, and marks each group that has an edited field.
   const units = { seconds: [[86400, "d"], [3600, "h"], [60, "min"]], bytes: [[2 ** 30, "GiB"], [2 ** 20, "MiB"], [1024, "KiB"]] };
   const updateHints = () => {
-    for (const hint of document.querySelectorAll("[data-unit]")) {
+    for (const hint of htmx.findAll("[data-unit]")) {
       const n = Number(hint.previousElementSibling.value.replaceAll(",", ""));
       const [size, unit] = units[hint.dataset.unit].find(([least]) => n >= least) ?? [];
       hint.textContent = hint.dataset.unit + (size ? ` (${Number((n / size).toFixed(1))} ${unit})` : "");
     }
-    for (const group of document.querySelectorAll("#attributes details")) {
-      group.classList.toggle("edited", [...group.querySelectorAll("[name]")].some(isEdited));
-    }
+    for (const group of htmx.findAll("#attributes details")) group.classList.toggle("edited", editedIn(group).length);
   };
-  document.addEventListener("input", updateHints);
+  htmx.on("input", updateHints);
   updateHints();
-  document.querySelectorAll("details.edited").forEach(reveal);
+  htmx.findAll("details.edited").forEach(reveal);
 
-  const placeProblems = () => {
-    for (const problem of document.querySelectorAll(".problem:not([id])")) {
-      const field = problem.closest("form").querySelector(`[name="${CSS.escape(problem.dataset.field)}"]:not([type=hidden])`);
-      if (!field) continue;
-      problem.id = "problem-" + field.name;
-      field.parentElement.append(problem);
-      field.setAttribute("aria-invalid", "true");
-      field.setAttribute("aria-describedby", `${problem.id} ${field.getAttribute("aria-describedby") ?? ""}`);
-      reveal(field);
-    }
-  };
-  placeProblems();
-  document.addEventListener("htmx:afterSettle", placeProblems);
-  const clearProblems = (form) => {
-    form.querySelectorAll(".problem, [role=alert]").forEach((problem) => problem.remove());
-    form.querySelectorAll("[aria-invalid]").forEach((field) => field.removeAttribute("aria-invalid"));
-  };
-
-  document.addEventListener("click", ({ target }) => {
-    const opener = target.closest("[data-dialog]");
-    if (opener) {
-      const dialog = document.getElementById(opener.dataset.dialog);
-      const form = dialog.querySelector("form");
-      for (const [name, value] of new URLSearchParams(opener.dataset.fields)) {
-        for (const field of form.querySelectorAll(`[name="${name}"], [name="was.${name}"]`)) field.value = value;
-        clearProblems(form);
-      }
-      dialog.showModal();
-    }
-    target.closest("[data-close]")?.closest("dialog").close();
+  const placeProblems = () => htmx.findAll(".problem:not([id])").forEach((problem) => {
+    const field = problem.parentElement.querySelector(`[name="${CSS.escape(problem.dataset.field)}"]:not([type=hidden])`);
+    if (!field) return; // It may arrive with a later step of a search.
+    problem.id = "problem-" + field.name;
+    field.parentElement.append(problem);
+    field.ariaInvalid = true;
+    field.setAttribute("aria-describedby", `${problem.id} ${field.getAttribute("aria-describedby") ?? ""}`);
+    reveal(field);
   });
-  document.querySelector("dialog[data-open]")?.showModal();
-  const firstProblem = document.querySelector("[aria-invalid]") ?? document.querySelector("[role=alert]");
+  placeProblems();
+  htmx.on("htmx:after:settle", placeProblems);
+
+  const discard = (form) => {
+    form.elements.do.removeAttribute("data-failed");
+    for (const field of editedIn(form)) field.value = initialOf(field);
+    for (const field of form.elements) field.ariaInvalid = null;
+    for (const note of form.querySelectorAll(".problem, .unsaved, [role=alert]")) note.remove();
+    form.closest("dialog")?.close();
+  };
+
+  // Cancel discards a form's input, and Escape keeps it. All subscriptions share their dialogs.
+  htmx.on("click", ({ target }) => {
+    if (target.matches("[data-close]") && !busy()) discard(target.closest("form"));
+    if (!target.matches("[data-dialog]")) return;
+    const form = htmx.find(`#${target.dataset.dialog} form`);
+    const fields = new URLSearchParams(target.dataset.fields);
+    const edited = editedIn(form).length;
+    if (fields.size && !(edited && form.elements.subscription.value === fields.get("subscription"))) {
+      if (edited && !confirm(`Discard your changes to the subscription of ${form.elements.queue.value}?`)) return;
+      discard(form);
+      for (const field of form.elements) field.value = fields.get(field.name.replace("was.", "")) ?? field.value;
+    }
+    form.parentElement.showModal();
+  });
+  htmx.find("dialog[data-open]")?.showModal();
+  const firstProblem = htmx.find("[aria-invalid]") ?? htmx.find("[role=alert]");
   firstProblem?.scrollIntoView({ block: "center" });
   firstProblem?.focus({ preventScroll: true });
 
   // The browser asks before it leaves input or an unfinished change. leaving is the form that the next page takes over.
   let leaving = null;
-  const hasInput = () => draftsBeside(leaving).length > 0 || document.querySelector("#progress, #failure :is(dl, .unsaved)");
-  const askFirst = (event) => {
-    if (busy || hasInput()) event.preventDefault();
+  const hasInput = () => busy() || draftsBeside(leaving).length || htmx.find("#progress, #failure :is(dl, .unsaved)");
+  onbeforeunload = (event) => {
+    if (hasInput()) event.preventDefault();
     leaving = null;
   };
-  addEventListener("beforeunload", askFirst);
-  const leave = (go) => {
-    removeEventListener("beforeunload", askFirst);
-    go();
-  };
 
-  const warn = (parent, text, signedOut) => {
+  const warn = (parent, textContent, signedOut) => {
     parent.querySelector(".unsent")?.remove();
-    const note = parent.appendChild(element("p", "note bad unsent", text));
-    note.role = "alert";
-    if (signedOut) note.append(" ", Object.assign(element("a", "", "Sign in in a new tab"), { href: "./", target: "_blank" }), ", and continue here.");
+    const note = parent.appendChild(element("p", { className: "note bad unsent", role: "alert", tabIndex: -1, textContent }));
+    if (signedOut) note.append(" ", element("a", { href: "./", target: "_blank", textContent: "Sign in in a new tab" }), ", and continue here.");
     return note;
   };
 
-  // The script posts a form itself, and gives up the page only for a response that has saved or kept the input.
-  let busy = false;
-  let submitter = null;
-  const send = async (form) => {
-    const fail = (text, signedOut) => {
-      busy = false;
-      warn(form, text, signedOut).scrollIntoView({ block: "nearest" });
-    };
-    const session = await fetch("./session", { signal: AbortSignal.timeout(20000) }).catch(() => null);
-    // During an upgrade, the response can come from a gateway that lacks the route.
-    const token = session?.status === 404 ? form.elements.csrf.value : session?.headers.get("X-Csrf-Token");
-    form.elements.csrf.value = token ?? "";
-    if (form.elements.do.value === "sign-out") {
-      busy = false;
-      return form.submit();
-    }
-    if (session?.status === 401) return fail("Nothing was sent, because you are signed out.", true);
-    if (!token) return fail("Nothing was sent, because the gateway does not respond. Try again.");
-
-    form.querySelector(".unsent")?.remove();
-    const body = new URLSearchParams(new FormData(form, submitter));
-    const drafts = draftsBeside(form);
-    if (drafts.length) body.set("drafts", JSON.stringify(drafts));
+  // A restart or a sign-in in another tab changes the CSRF token. htmx's own headers would ask for a live update.
+  const send = async (url, request) => {
+    const session = await fetch("./session", { signal: request.signal });
+    request.sent = session.status === 204;
+    request.body.set("csrf", session.headers.get("X-Csrf-Token"));
     const headers = { "X-Post-Id": crypto.getRandomValues(new Uint32Array(4)).join("-") };
-    const response = await fetch(form.action, { method: "POST", headers, body, signal: AbortSignal.timeout(120000) }).catch(() => null);
-    if (response?.status === 204 || response?.redirected) {
-      form.reset(); // After Back, the browser would restore the submitted input as unsaved.
-      return leave(() => location.assign(new URL(response.headers.get("Location") ?? "", response.url)));
-    }
-    if (response?.headers.has("X-Console-Busy")) return fail("Nothing was changed, because the console is busy. Try again.");
-    if ([401, 403, 413].includes(response?.status)) return fail(`Nothing was changed, because the request was ${response.status === 413 ? "too large" : "not authorized"}.`);
+    return request.sent ? fetch(url, { ...request, headers, signal: AbortSignal.timeout(120000) }) : session;
+  };
 
-    const html = await response?.text().catch(() => "") ?? "";
-    const page = new DOMParser().parseFromString(html, "text/html");
+  // htmx reads a form at once, and disables the page until the response. Stop waits for the count of the step in flight.
+  htmx.on("submit", (event) => {
+    const { target: form, submitter } = event;
+    leaving = form.elements.csrf ? null : form;
+    if (leaving) return;
+    event.preventDefault();
+    if (submitter?.name === "stop") submitter.classList.add("stopping");
+    if (busy() || nameOf(form) === "sign-out" && hasInput() && !confirm("Sign out, and discard your input?")) return;
+    form.querySelector(".unsent")?.remove();
+    const drafts = draftsBeside(form);
+    form.setAttribute("hx-disable", ":enabled:not(option, [name=stop])");
+    htmx.ajax("POST", form.action, { source: form, event, fetch: send, values: drafts.length && { drafts: JSON.stringify(drafts) } });
+  });
+  htmx.find("[data-continue]")?.requestSubmit();
+  htmx.on("keydown", (event) => event.key === "Escape" && busy() && event.preventDefault());
+  addEventListener("cancel", (event) => busy() && event.preventDefault(), { capture: true });
+
+  // Only a response that has saved or kept the input replaces the page.
+  htmx.on("htmx:finally:request", ({ detail: { ctx } }) => {
+    const { sourceElement: form, request, response: { status, headers, raw } = {} } = ctx;
+    if (request.method !== "POST") return;
+    if (status === 204 || status === 401 && nameOf(form) === "sign-out") {
+      ctx.keepIndicators = true;
+      onbeforeunload = null;
+      form.autocomplete = "off"; // After Back, the browser would restore the submitted input as unsaved.
+      return location.assign(new URL(headers.get("Location") ?? "./", raw.url));
+    }
+    const fail = (text) => {
+      form.elements.stop?.classList.remove("stopping");
+      warn(form.closest("header") ?? form, text, status === 401).focus();
+    };
+    const page = new DOMParser().parseFromString(ctx.text ?? "", "text/html");
+    if (status === 401) return fail("Nothing was changed, because you are signed out.");
+    if (!request.sent || headers?.has("X-Console-Busy")) return fail("Nothing was changed, because the gateway is down or busy. Try again.");
+    if (status === 413) return fail("Nothing was changed, because the request was too large.");
+    if (status === 403) return fail(`Nothing was changed. ${page.querySelector("#failure p")?.textContent ?? "The request was not authorized."}`);
     if (!page.querySelector("main > #alerts")) { // A proxy may have responded instead.
-      const repeatable = form.elements.do.value === "change";
-      if (repeatable) form.append(hidden("interrupted", "true"));
+      const repeatable = nameOf(form) === "change";
+      if (repeatable) form.append(element("input", { type: "hidden", name: "interrupted", value: true }));
       return fail(`The connection was lost, so the outcome of the last request is unknown. ${repeatable ? "You can safely continue." : "Check it in a new tab before you submit again."}`);
     }
     const step = page.querySelector("[data-continue] > div");
     if (step && form.matches("[data-continue]")) { // The buttons stay, so that no click on Stop is lost.
       form.firstElementChild.replaceWith(step);
-      return send(form);
+      return queueMicrotask(() => form.requestSubmit(form.querySelector(".stopping")));
     }
-    document.open();
-    document.write(html);
+    document.open().write(ctx.text); // Unlike a swap, this loads the scripts that fit the page.
     document.close();
     scrollTo(0, 0);
-  };
-
-  // A double click must not send two messages. A click on Stop waits for the step in flight, whose count it needs.
-  document.addEventListener("submit", (event) => {
-    const { target: form } = event;
-    if (!form.elements.csrf) {
-      leaving = form;
-      return;
-    }
-    event.preventDefault();
-    if (!busy || form.id === "progress") submitter = event.submitter;
-    if (busy) return;
-    busy = true;
-    send(form);
   });
-  document.querySelector("form[data-continue]")?.requestSubmit();
 
   // A page from the back/forward cache would show old values, and edits that the user has abandoned or submitted.
-  addEventListener("pageshow", ({ persisted }) => {
-    if (persisted && (busy || document.querySelector("[name^='was.']"))) leave(() => location.reload());
-  });
+  onpageshow = ({ persisted }) => {
+    if (!persisted || !(busy() || htmx.find("[name^='was.']"))) return;
+    onbeforeunload = null;
+    location.reload();
+  };
 
-  // A live update leaves the page if the session has ended or the queue is gone, but not while the page has input.
-  document.addEventListener("htmx:beforeOnLoad", (event) => {
-    const { xhr } = event.detail;
-    if (!xhr.getResponseHeader("HX-Redirect") || !hasInput()) return;
-    event.preventDefault();
-    const signedOut = xhr.status >= 400;
-    warn(document.getElementById("alerts"), `${signedOut ? "You are signed out" : "What this page shows was deleted"}. The page stays open for your input.`, signedOut);
-    document.dispatchEvent(new Event("page-outdated"));
+  // htmx swaps only a successful update. It leaves the page if the session or the queue is gone, unless there is input.
+  htmx.on("htmx:after:request", (event) => {
+    const { hx, response: { status } } = event.detail.ctx;
+    if (event.target === busy() || (hx.redirect ? hasInput() : status !== 200)) event.preventDefault();
+    if (!hx.redirect || !hasInput() || busy()) return;
+    warn(htmx.find("#alerts"), `${status >= 400 ? "You are signed out" : "What this page shows was deleted"}. The page stays open for your input.`, status >= 400);
   });
+  onfocus = async () => {
+    const signedOut = htmx.findAll(".unsent:has(a)");
+    if (signedOut.length && (await fetch("./session")).ok) signedOut.forEach((note) => note.remove());
+  };
 })();

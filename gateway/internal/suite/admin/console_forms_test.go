@@ -5,13 +5,17 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"sqsgate/codec"
 	"sqsgate/gateway/console"
 	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/testing/teststack"
+	"sqsgate/topicd"
 )
 
 var markedField = regexp.MustCompile(`data-field="([^"]*)">([^<]*)`)
@@ -53,6 +57,10 @@ func TestConsoleMarksEachBadField(t *testing.T) {
 			{"/ui/queues/wide", "do=attributes&YdbMaxActivePartitions=1", "YdbMaxActivePartitions: The attributes are not valid: YdbMaxActivePartitions is below YdbMinActivePartitions."},
 			{"/ui/", "do=create&type=fifo&name=" + strings.Repeat("x", 80), "name: Use 1 to 80 letters, digits, hyphens and underscores, " +
 				"or the form directory/topic@consumer. The 5 characters of .fifo count too."},
+			{"/ui/", "do=create&type=standard&name=n.fifo", "name: A name with .fifo needs the type FIFO."},
+			{"/ui/topics", "do=create-topic&type=standard&name=n.fifo", "name: A name with .fifo needs the type FIFO."},
+			{"/ui/", "do=create&name=q/sub", `name: No topic can be created under this name: path "/local/q" is not a directory. A changefeed must exist before its queue.`},
+			{queue, "do=attributes&Policy={}", "Policy: The policy needs a Statement, and its Version must be 2012-10-17 or 2008-10-17."},
 			{topic, "do=subscribe&queue=+", "queue: Enter the name or the ARN of a queue."},
 			{queue, "do=send&body=x&attributes=a=" + strings.Repeat("x", 1024), "attributes: " + tooLarge + "\nbody: " + tooLarge},
 			{queue, "do=tag&key=+&value=x", "key: Tag keys must be between 1 and 128 characters in length."},
@@ -97,6 +105,58 @@ func TestConsoleAsksBeforeMessagesExpire(t *testing.T) {
 		s.WantFound("q", "", "oldest", "old", "young")
 		v.Post("/ui/queues/q", "do", "attributes", "MessageRetentionPeriod", "60", "expire", "60")
 		s.WantFound("q", "", "young")
+	})
+}
+
+func TestConsoleAsksBeforeDeletedMessagesAreLost(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.Send(s.CreateQueue("q", nil), "deleted")
+		s.WantDrained("q", "deleted")
+		testcheck.Elapse(200 * time.Second)
+		v := s.OpenConsole(console.Options{})
+		v.Post("/ui/queues/q", "do", "attributes", "YdbTopicRetentionSeconds", "300")
+
+		for _, field := range []string{"YdbTopicRetentionSeconds", "MessageRetentionPeriod"} {
+			want := field + ": 1 message can be replayed now, but not with a period of 1 min."
+			if got := problemsOf(v, "/ui/queues/q", "do=attributes&"+field+"=60"); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		}
+
+		const both = "YdbTopicRetentionSeconds: Meanwhile, this was changed to “300”. Save again to replace that value. 1 message can be replayed now"
+		if got := problemsOf(v, "/ui/queues/q", "do=attributes&YdbTopicRetentionSeconds=60&was.YdbTopicRetentionSeconds=900"); !strings.HasPrefix(got, both) {
+			t.Errorf("got %q, want %q", got, both)
+		}
+		v.Post("/ui/queues/q", "do", "attributes", "YdbTopicRetentionSeconds", "60", "erase", "60")
+	})
+}
+
+// With this latency, the console cannot list all messages in time.
+func TestConsoleDoesNotAskIfALongBacklogIsYoung(t *testing.T) {
+	testsize.Long(t)
+	t.Parallel()
+	distant := teststack.Options{Server: func(o *topicd.Options) { o.Latency = 100 * time.Millisecond }}
+	teststack.Run(t, distant, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		s.WriteRecords("/local/q", 0, "writer", slices.Repeat([]codec.Record{{Codec: codec.Raw, Data: []byte("m")}}, 30_000)...)
+		s.OpenConsole(console.Options{}).Post("/ui/queues/q", "do", "attributes", "MessageRetentionPeriod", "86400")
+		s.WantStoredAttribute("q", "MessageRetentionPeriod", "86400")
+	})
+}
+
+func TestConsoleDiscardsNoTagThatItHasNotShown(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		s.Call("TagQueue", object{"QueueUrl": s.CreateQueue("q", nil), "Tags": object{"env": "prod"}})
+		v := s.OpenConsole(console.Options{})
+		const page, warning = "/ui/queues/q", "Meanwhile, the tag env was set to “prod”."
+		fail(v, page, warning, "do", "tag", "key", "env", "value", "dev", "was.tags", "")
+		fail(v, page, warning, "do", "untag", "key", "env", "was.tags", "env=test")
+
+		v.Post(page, "do", "tag", "key", "env", "value", "prod", "was.tags", "")
+		v.Post(page, "do", "tag", "key", "team", "value", "shop", "was.tags", "")
+		v.Post(page, "do", "untag", "key", "env", "was.tags", "env=prod")
 	})
 }
 
@@ -145,7 +205,7 @@ func TestConsoleAcceptsWhatTheAPIDoes(t *testing.T) {
 		v.Post("/ui/queues/q", "do", "attributes", "was.KmsMasterKeyId", "key", "was.KmsDataKeyReusePeriodSeconds", "300")
 		s.WantStoredAttribute("q", "KmsMasterKeyId", "")
 
-		if got, want := problemsOf(v, "/ui/queues/q", "do=attributes&Policy={"), "Policy: This is not valid JSON."; got != want {
+		if got, want := problemsOf(v, "/ui/queues/q", "do=attributes&Policy={"), "Policy: This is not valid JSON: unexpected end of JSON input."; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	})

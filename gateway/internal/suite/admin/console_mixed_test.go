@@ -97,7 +97,7 @@ func TestConsoleReportsADroppedDuplicate(t *testing.T) {
 		wantSend(v, "/ui/queues/q.fifo", "send", "1", droppedNotice)
 		wantSend(v, "/ui/queues/q.fifo", "send", "2", "The message was sent.")
 
-		v.Post("/ui/topics", "do", "create-topic", "name", "t.fifo")
+		v.Post("/ui/topics", "do", "create-topic", "name", "t.fifo", "type", "fifo")
 		wantSend(v, "/ui/topics/t.fifo", "publish", "1", "The message was published.")
 		wantSend(v, "/ui/topics/t.fifo", "publish", "1", droppedNotice)
 	})
