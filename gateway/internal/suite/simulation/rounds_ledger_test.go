@@ -90,7 +90,7 @@ func (*ledger) excuse(debts []*debt) {
 // the debt becomes optional.
 func (r *round) end(d *debt, q *roundQueue) {
 	switch {
-	case q != nil && q.throttled && d.origin != q:
+	case q != nil && q.throttled && d.origin != q: // The message is still in its source.
 	case len(d.holders) > 1 || r.underway(d.record):
 		d.optional = true
 	default:
@@ -202,7 +202,7 @@ func (r *round) noteReceived(q *roundQueue, m *roundMessage, got arrival, hidden
 	d.receivedIn = q
 	d.messageID = got.messageID
 	d.hiddenUntil = hiddenUntil
-	d.optional = d.optional && q.retention > 0 // It has arrived.
+	d.optional = d.optional && q.retention > 0 // It has arrived, so only expiry can excuse it.
 	d.settleIn(q)
 	r.applyRedrivePolicy(d)
 	return d
