@@ -11,19 +11,24 @@ import (
 // A backlog examines between minPortion and maxPortion messages for one write.
 const minPortion, maxPortion = 256, partition.ApplicationRequestMessages
 
+// stridesPerBuffer gives the default buffer a stride of 64 KiB. A new group waits for that much of each other group.
+const stridesPerBuffer = 512
+
 // ungrouped is the ID of the backlog for the messages without a group.
 const ungrouped = -1
 
 // backlog is a queue of asynchronous messages. It writes one portion at a time, because YDB can reject a request and store
 // the next one. A backlog exists only while it has messages.
 //
-// Its groups share the partition by fair queuing. A message's turn is that of its group's previous message, or else of the
-// backlog's first message, plus its own size. So a group that has just begun passes another group's long line.
+// Its groups share the partition by fair queuing. A message's turn is that of its group's previous message plus its own size,
+// so a group that has just begun passes another group's long line. A turn is also at least one stride after that of the
+// backlog's first message. Otherwise a trickle of small messages would pass a large one again and again.
 //
 // The fields are guarded by buffer.mu. Other goroutines only append to entries, so the backlog's goroutine may use the
 // earlier elements without the lock.
 type backlog struct {
-	id int64
+	id     int64
+	stride int64 // in bytes
 	// entries is in the order of turns up to sorted, and then in the order of arrival. The first entry has the lowest turn.
 	entries  []*entry
 	sorted   int
@@ -40,12 +45,14 @@ type entry struct {
 	doomed bool
 }
 
-// push appends a message, and gives it a turn after the given one.
-func (l *backlog) push(e *entry, after int64) {
+// push appends a message, and gives it a turn. previous is the place of its group's last message, or the zero place.
+func (l *backlog) push(e *entry, previous place) {
 	if len(l.entries) > 0 {
-		after = max(after, l.entries[0].turn)
+		e.turn = l.entries[0].turn + l.stride
 	}
-	e.turn = after + e.record.Size()
+	if previous.backlog != nil {
+		e.turn = max(e.turn, previous.turn+e.record.Size())
+	}
 	l.lastTurn = max(l.lastTurn, e.turn)
 	l.entries = append(l.entries, e)
 }
@@ -68,7 +75,7 @@ func (l *backlog) sort() {
 // backlog returns the backlog with an ID, and starts it if necessary. The caller holds mu, and adds a message.
 func (b *buffer) backlog(id int64) *backlog {
 	if b.backlogs[id] == nil {
-		l := &backlog{id: id}
+		l := &backlog{id: id, stride: max(b.limit/stridesPerBuffer, 1)}
 		b.backlogs[id] = l
 		b.running.Go(func() { b.run(l) })
 	}

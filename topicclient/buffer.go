@@ -71,7 +71,7 @@ func (b *buffer) add(record *partition.Message, done func(error), layout *partit
 		l = b.backlog(backlogOf(layout, record.Group))
 	}
 	e := &entry{record: *record, done: done}
-	l.push(e, previous.turn)
+	l.push(e, previous)
 	if record.Group != "" {
 		b.groups[record.Group] = place{l, e.turn}
 	}

@@ -17,6 +17,7 @@ import (
 	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicclient"
+	"sqsgate/topicd"
 )
 
 func liveHeap() int64 {
@@ -89,6 +90,35 @@ func TestBulkJobSparesTheOtherGroups(t *testing.T) {
 		testcheck.Must(t, w.Flush(t.Context()))
 		if len(stored) != 30*8 || !slices.IsSorted(stored) {
 			t.Errorf("the job's messages were stored as %v, want all in order", stored)
+		}
+	})
+}
+
+func TestSmallMessagesDoNotHoldUpLargeOnes(t *testing.T) {
+	t.Parallel()
+	opts := teststack.Options{Server: func(o *topicd.Options) {
+		o.EnforceQuota = true
+		o.Latency = 20 * time.Millisecond
+	}}
+	runLibrary(t, opts, topicclient.Uncompressed, object{"YdbMaxActivePartitions": "1"}, func(t *testing.T, l library) {
+		var trickle sync.WaitGroup
+		defer trickle.Wait()
+		ctx, stop := context.WithTimeout(t.Context(), 5*time.Minute)
+		defer stop()
+		trickle.Go(func() {
+			for i := 0; l.writer.WriteAsync(ctx, event(fmt.Sprint("customer-", i), "paid"), nil) == nil; i++ {
+				testcheck.Sleep(10 * time.Millisecond)
+			}
+		})
+
+		testcheck.Sleep(time.Second)
+		began := time.Now()
+		for range 2 { // Each needs a request of its own.
+			testcheck.Must(t, l.writer.WriteAsync(t.Context(), event("report", strings.Repeat(".", 600<<10)), nil))
+		}
+		testcheck.Must(t, l.writer.Flush(t.Context()))
+		if took := time.Since(began); took > 2*time.Second {
+			t.Errorf("two large messages took %v in a partition that is almost idle", took)
 		}
 	})
 }
