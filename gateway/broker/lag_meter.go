@@ -2,17 +2,19 @@ package broker
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
 )
 
 const (
-	// lagReads is how many partitions a LagMeter reads at a time.
-	lagReads = 4
+	// lagReads is how many partitions the meters of one call of MeasureLags read at a time.
+	lagReads = 8
 	// A read of an old message costs a whole storage blob of the read quota. While a consumer works through a backlog, the
 	// write time of its oldest message is therefore reused for 1/reuseShare of that message's age, at most for maxReuse.
 	reuseShare = 10
@@ -43,9 +45,23 @@ type oldestMessage struct {
 // NewLagMeter returns a meter for the consumer with a name.
 func NewLagMeter(b *Broker, name string) *LagMeter { return &LagMeter{broker: b, consumer: name} }
 
-// Measure describes the consumer on the topic of q. It reads one message of each partition in which the consumer lags,
-// unless an earlier call's result still holds. It loads no queue.
-func (m *LagMeter) Measure(ctx context.Context, q *catalog.Queue) (ConsumerLag, error) {
+// MeasureLags returns a lag or an error for each meter of the topic of q. The meters take turns to read, so that a consumer
+// which needs many reads does not use up the time of the others. It loads no queue.
+func MeasureLags(ctx context.Context, q *catalog.Queue, meters []*LagMeter) ([]ConsumerLag, []error) {
+	lags := make([]ConsumerLag, len(meters))
+	errs := make([]error, len(meters))
+	turns := semaphore.NewWeighted(lagReads)
+	var all sync.WaitGroup
+	for i, m := range meters {
+		all.Go(func() { lags[i], errs[i] = m.measure(ctx, q, turns) })
+	}
+	all.Wait()
+	return lags, errs
+}
+
+// measure describes the consumer. It reads one message of each partition in which the consumer lags, unless an earlier
+// call's result still holds.
+func (m *LagMeter) measure(ctx context.Context, q *catalog.Queue, turns *semaphore.Weighted) (ConsumerLag, error) {
 	d, err := m.broker.Catalog.DescribeConsumer(ctx, q, m.consumer)
 	if err != nil {
 		return ConsumerLag{}, err
@@ -71,6 +87,11 @@ func (m *LagMeter) Measure(ctx context.Context, q *catalog.Queue) (ConsumerLag, 
 		o := new(oldestMessage)
 		oldest[p.ID] = o
 		reads.Go(func() error {
+			if err := turns.Acquire(ctx, 1); err != nil {
+				return err
+			}
+			defer turns.Release(1)
+
 			offset, written, err := m.broker.Consumer.FirstSince(ctx, spec, span, d.ReadFrom)
 			if err == nil {
 				*o = oldestMessage{span: span, offset: offset, written: written, readAt: now}

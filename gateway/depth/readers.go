@@ -155,14 +155,7 @@ func (r *readers) refreshTopic(ctx context.Context, q *catalog.Queue) error {
 	if err == nil {
 		consumers = slices.DeleteFunc(consumers, func(c broker.TopicConsumer) bool { return !r.isReader(ctx, &c) })
 		list = r.admit(topicKeyOf(q), consumers)
-	}
-	for i := range list {
-		lag, measureErr := list[i].meter.Measure(ctx, q)
-		if measureErr == nil {
-			list[i].lag = lag
-			list[i].measured = time.Now()
-		}
-		err = errors.Join(err, measureErr)
+		err = measure(ctx, q, list)
 	}
 
 	r.mu.Lock()
@@ -179,6 +172,23 @@ func (r *readers) refreshTopic(ctx context.Context, q *catalog.Queue) error {
 		return fmt.Errorf("the consumers of %s: %w", q.Topic, err)
 	}
 	return nil
+}
+
+// measure updates the lag of each reader that it can measure.
+func measure(ctx context.Context, q *catalog.Queue, list []reader) error {
+	meters := make([]*broker.LagMeter, len(list))
+	for i := range list {
+		meters[i] = list[i].meter
+	}
+
+	lags, errs := broker.MeasureLags(ctx, q, meters)
+	for i := range list {
+		if errs[i] == nil {
+			list[i].lag = lags[i]
+			list[i].measured = time.Now()
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // isReader reports whether a consumer belongs to another application. That includes one that the

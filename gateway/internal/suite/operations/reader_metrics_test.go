@@ -3,6 +3,7 @@ package operations_test
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -21,6 +22,13 @@ import (
 
 func addConsumers(s *teststack.Stack, topic string, consumers ...*Ydb_Topic.Consumer) {
 	s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: topic, AddConsumers: consumers})
+}
+
+func commitOffset(s *teststack.Stack, consumer string, partition, offset int64) {
+	r, err := s.Conn.Topics().CommitOffset(s.T.Context(), &Ydb_Topic.CommitOffsetRequest{
+		Path: "/local/orders", Consumer: consumer, PartitionId: partition, Offset: offset,
+	})
+	testcheck.Must(s.T, ydb.Operation(r.GetOperation(), err, nil))
 }
 
 // readerSeries lets a minute pass, and returns the series about readers in whole minutes or messages.
@@ -69,12 +77,7 @@ func TestLagOfTopicAPIReaders(t *testing.T) {
 				t.Errorf("(-want +got):\n%s", diff)
 			}
 		}
-		commit := func(partition, offset int64) {
-			r, err := s.Conn.Topics().CommitOffset(t.Context(), &Ydb_Topic.CommitOffsetRequest{
-				Path: "/local/orders", Consumer: "analytics", PartitionId: partition, Offset: offset,
-			})
-			testcheck.Must(t, ydb.Operation(r.GetOperation(), err, nil))
-		}
+		commit := func(partition, offset int64) { commitOffset(s, "analytics", partition, offset) }
 		wantLag(10, 10, 0, 0)
 
 		s.WriteRecords("/local/orders", 0, "second", teststack.NumberedRecords(10, 15, 0)...)
@@ -97,6 +100,37 @@ func TestLagOfTopicAPIReaders(t *testing.T) {
 		}
 		if teststack.IsLoaded(s, "orders") {
 			t.Error("monitoring has loaded the queue")
+		}
+	})
+}
+
+func TestBusyReaderDoesNotHideAStoppedOne(t *testing.T) {
+	t.Parallel()
+	const partitions = 100
+	distant := teststack.Options{Log: new(testcheck.Log), Server: func(o *topicd.Options) { o.Latency = 150 * time.Millisecond }}
+	teststack.Run(t, distant, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("orders", object{"YdbMinActivePartitions": fmt.Sprint(partitions), "YdbMaxActivePartitions": fmt.Sprint(partitions)})
+		addConsumers(s, "/local/orders", &Ydb_Topic.Consumer{Name: "busy"}, &Ydb_Topic.Consumer{Name: "stopped"})
+		metrics := teststack.NewScraper(t, s, teststack.AllQueues())
+
+		const rounds = 5
+		var got map[string]int
+		for round := range int64(rounds) {
+			var all sync.WaitGroup
+			for id := range int64(partitions) {
+				all.Go(func() {
+					s.WriteRecords("/local/orders", id, fmt.Sprint(round, "-", id), teststack.NumberedRecords(0, 1, 0)...)
+					commitOffset(s, "busy", id, round)
+				})
+			}
+			all.Wait()
+			got = readerSeries(metrics)
+		}
+
+		for consumer, want := range map[string]int{"busy": partitions, "stopped": (rounds - 1) * partitions} {
+			if count := got["uncommitted_messages "+consumer+" orders"]; count < want {
+				t.Errorf("the consumer %s has %d uncommitted messages, want at least %d", consumer, count, want)
+			}
 		}
 	})
 }
