@@ -20,31 +20,52 @@ var errTooManyRegular = errors.New("at most ten attributes may have a data type 
 // because raw SNS deliveries and some readers accept no more regular ones. A header has no data type, so it fails if too
 // many attributes need theirs.
 func EncodeWithHeaders(m *Message) (Record, error) {
-	if len(m.Attributes) <= MaxSentAttributes {
-		return Encode(m)
+	regular, headers := splitAttributes(m.Attributes)
+	if len(regular) > MaxSentAttributes {
+		return Record{}, errTooManyRegular
+	}
+	return encodeApart(m, nil, regular, headers)
+}
+
+// EncodeSend is [EncodeWithHeaders] for an SQS send, which has more than ten attributes only in a migration. All attributes
+// that need their data type stay regular ones, as they were at the source.
+func EncodeSend(m *Message) (Record, error) { return encodeSend(m, nil) }
+
+func encodeSend(m *Message, stamp *Stamp) (Record, error) {
+	regular, headers := splitAttributes(m.Attributes)
+	return encodeApart(m, stamp, regular, headers)
+}
+
+// splitAttributes converts attributes to headers until MaxSentAttributes are left, or only those that cannot be headers.
+func splitAttributes(all []Attribute) (regular []Attribute, headers Headers) {
+	if len(all) <= MaxSentAttributes {
+		return all, nil
 	}
 
-	var regular, plain []Attribute
-	for _, a := range m.Attributes {
+	var plain []Attribute
+	for _, a := range all {
 		if isReserved(a.Name) || (Item{Key: a.Name, Value: a.Value}).attribute().DataType != a.DataType {
 			regular = append(regular, a)
 		} else {
 			plain = append(plain, a)
 		}
 	}
-	room := MaxSentAttributes - len(regular)
-	if room < 0 {
-		return Record{}, errTooManyRegular
-	}
-	regular = append(regular, plain[:room]...)
-	headers := make(Headers, 0, len(plain)-room)
+	room := max(MaxSentAttributes-len(regular), 0)
 	for _, a := range plain[room:] {
 		headers = append(headers, Item{Key: a.Name, Value: a.Value})
+	}
+	return append(regular, plain[:room]...), headers
+}
+
+// encodeApart encodes m, whose attributes are divided into regular and headers. stamp may be nil.
+func encodeApart(m *Message, stamp *Stamp, regular []Attribute, headers Headers) (Record, error) {
+	if len(headers) == 0 {
+		return encode(m, stamp)
 	}
 
 	bare := *m
 	bare.Attributes = nil
-	r, err := Encode(&bare)
+	r, err := encode(&bare, stamp)
 	if err != nil {
 		return Record{}, err
 	}

@@ -259,6 +259,35 @@ func TestMoreThanTenHeadersAreMoved(t *testing.T) {
 	}
 }
 
+func TestMovedHeadersStayHeaders(t *testing.T) {
+	numbers := codec.Message{Body: []byte("a1"), GroupID: "a", DelaySeconds: -1}
+	for i := range 11 {
+		numbers.Attributes = append(numbers.Attributes, codec.Attribute{Name: fmt.Sprint("n", i), DataType: "Number", Value: []byte("1")})
+	}
+	typed, err := codec.Encode(&numbers)
+	testcheck.Must(t, err)
+
+	for _, queue := range []string{"q", fifoQueue} {
+		inPair(t, queue, func(t *testing.T, p *pair) {
+			p.write(inGroup("a0", 12), typed, inGroup("a2", 12, "large", strings.Repeat("x", 4000)))
+			_, err := p.move(t)
+			testcheck.Must(t, err)
+
+			got := map[string][2]int{}
+			for _, stored := range p.to.ReadRecords(p.to.CatalogEntry(queue).Topic, 0) {
+				r := codec.Record{Codec: stored.Codec, Data: stored.Data}
+				for _, item := range stored.Metadata {
+					r.Metadata = append(r.Metadata, codec.Item{Key: item.GetKey(), Value: item.GetValue()})
+				}
+				m, headers, _ := codec.Encodings{}.DecodeApart(r)
+				got[string(m.Body)] = [2]int{len(m.Attributes), len(headers)}
+			}
+			// A raw SNS delivery rejects more than ten regular attributes, but only those can have a data type.
+			wantSame(t, "the regular attributes and the headers", got, map[string][2]int{"a0": {10, 2}, "a1": {11, 0}, "a2": {10, 3}})
+		})
+	}
+}
+
 func TestOmittedHeadersAreNamed(t *testing.T) {
 	withoutHeaders := teststack.Options{Gateway: func(o *gateway.Options) { o.Encodings.OmitHeaders = true }}
 	forbidden := []string{`"" is left out of 1`, `"a,b%\x1b" is left out of 1`, `"app:tenant" is left out of 2`, `"empty" is left out of 1`}

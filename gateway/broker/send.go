@@ -55,7 +55,7 @@ func (b *Broker) write(ctx context.Context, q *Queue, messages []codec.Message, 
 	sent := make([]Sent, len(messages))
 	records := make([]partition.Message, 0, len(messages))
 	for i := range messages {
-		record, err := codec.Encode(&messages[i])
+		record, err := codec.EncodeSend(&messages[i])
 		if err != nil {
 			sent[i].Err = err
 			continue
