@@ -70,7 +70,8 @@ func (r *round) uncommitted() (problems []string) {
 		entries = append(entries, entry.Topic(s.topic))
 	}
 
-	for _, name := range entries {
+	slices.Sort(entries)
+	for _, name := range slices.Compact(entries) {
 		q := r.CatalogEntry(name)
 		lag, err := r.Catalog.Lag(r.T.Context(), &q, q.Consumer)
 		testcheck.Must(r.T, err)

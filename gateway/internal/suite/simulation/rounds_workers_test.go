@@ -32,12 +32,17 @@ func (r *round) await(condition func() bool) bool {
 		patience = roundFullPatience
 	}
 
-	for began := time.Now(); !condition(); testcheck.Sleep(roundDelivery + time.Since(began)/3) {
-		if time.Since(began) > patience {
-			return false
+	began := time.Now()
+	holds := false
+	testcheck.Eventually(r.T, 2*patience, "the wait ends", func() bool {
+		holds = condition()
+		if holds || time.Since(began) > patience { // The caller reports a failure, with its details.
+			return true
 		}
-	}
-	return true
+		testcheck.Sleep(roundDelivery + time.Since(began)/3)
+		return false
+	})
+	return holds
 }
 
 // receipt is a message that a worker holds.
