@@ -15,6 +15,9 @@ type Offsets struct {
 	Committed  int64
 }
 
+// startOf returns the offset of the first stored message of a partition that belongs to the queue.
+func (s *Spec) startOf(p *ydb.Partition) int64 { return max(p.Start, min(s.Start[p.ID], p.End)) }
+
 // offsetsOr returns the given offsets by partition. If there are none, it fetches them from the server.
 func (r *topicClient) offsetsOr(ctx context.Context, given []Offsets) (map[int64]*PartitionOverview, error) {
 	if len(given) == 0 {
@@ -81,7 +84,7 @@ func (r *topicClient) overviews(d *ydb.Description) map[int64]*PartitionOverview
 			To:              p.To,
 			Parents:         p.Parents,
 			Children:        p.Children,
-			Start:           max(p.Start, min(r.Start[p.ID], p.End)),
+			Start:           r.startOf(p),
 			End:             p.End,
 			Committed:       p.Committed,
 			BytesLastMinute: p.BytesLastMinute,

@@ -84,6 +84,25 @@ func TestRecreatedQueueSkipsTheSplitPartitionsOfItsPredecessor(t *testing.T) {
 	})
 }
 
+// A queue with a consumer of its own is counted and searched without being loaded.
+func TestRecreatedQueueShowsOnlyItsOwnMessagesBeforeItIsLoaded(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateQueue("t", nil)
+		s.CreateQueue("t@billing", nil)
+		s.Send("t", "a", "b", "c")
+		s.Call("DeleteQueue", object{"QueueUrl": "t@billing"})
+		s.CreateQueue("t@billing", nil)
+		s.WantVisible("t@billing", 0)
+
+		s.Send("t", "new")
+		s.WantVisible("t@billing", 1)
+		s.WantFound("t@billing", "newest=true", "new")
+		s.WantFound("t@billing", "newest=true&state=deleted")
+		s.WantDrained("t@billing", "new")
+	})
+}
+
 func TestQueueThatIsAddedByARequestIsRecreatedToo(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, teststack.Options{Catalog: teststack.AutoCreateConsumers}, func(_ *testing.T, s *teststack.Stack) {
