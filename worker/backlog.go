@@ -59,7 +59,7 @@ func (w *Worker) claimExtraLocked() int {
 // receiveExtra makes one receive, for which n messages are reserved. It retries a failure only while that can recover
 // the messages of a lost response. If the queue is gone, a permanent receiver stops the Worker.
 func (w *Worker) receiveExtra(ctx, calls context.Context, n, rank int) {
-	defer w.extraEnded()
+	defer w.extraEnded(calls)
 
 	r := request{limit: n, wait: extraWait, grace: extraGrace, attempt: rand.Text(), rank: rank}
 	_, err := w.fetch(ctx, calls, r)
@@ -82,9 +82,10 @@ func (w *Worker) receiveExtra(ctx, calls context.Context, n, rank int) {
 	}
 }
 
-func (w *Worker) extraEnded() {
+func (w *Worker) extraEnded(ctx context.Context) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.extraReceives--
+	w.startLocked(ctx) // A FIFO batch may have waited for this receive.
 	w.changedLocked()
 }

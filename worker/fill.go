@@ -154,7 +154,7 @@ func (w *Worker) bulkRunLocked(q *queueState, head *delivery) run {
 //
 // SQS returns nothing of a FIFO group while the Worker holds a part of it, so a few busy groups never fill a batch, and
 // would advance by only one receive per BulkWait. If a message has already spent that long in the queue, the batch
-// therefore waits only while responses keep arriving.
+// therefore waits only while responses keep arriving. Those to extra receives are on their way, however distant the server.
 func (w *Worker) dueLocked() time.Time {
 	oldest := time.Now()
 	backlog := false
@@ -170,7 +170,7 @@ func (w *Worker) dueLocked() time.Time {
 	switch {
 	case w.filling.lastCall, !oldest.After(w.filling.flushed):
 		return oldest
-	case backlog && lull.Before(due):
+	case backlog && w.extraReceives == 0 && lull.Before(due):
 		return lull
 	}
 	return due

@@ -114,6 +114,40 @@ func TestFIFOBacklogDoesNotWaitForEachBatch(t *testing.T) {
 	}
 }
 
+// The responses arrive in waves, with pauses in which a batch of a few groups would start.
+func TestDistantFIFOBacklogOfManyGroupsFillsItsBatches(t *testing.T) {
+	t.Parallel()
+	for name, attributes := range map[string]map[string]string{"no policy": nil, "redrive": redrive("dead", 5)} {
+		stubCase(t, name, func(t *testing.T, s *stack, c *stub) {
+			c.onAttributes = fixedAttributes(attributes)
+			backlog := &endless{stub: c, roundTrip: 150 * time.Millisecond, body: strconv.Itoa}
+			var calls bulkCalls
+
+			s.run(worker.Options{Client: backlog, QueueURL: stubURL + ".fifo", Concurrency: 1, BulkSize: 500, BulkWait: time.Minute, BulkHandler: calls.taking(5 * time.Second)})
+			testcheck.Sleep(time.Minute)
+
+			if sizes := calls.sizes(); len(sizes) == 0 || slices.Min(sizes) != 500 {
+				t.Errorf("the batches have %v messages, want 500 each", sizes)
+			}
+		})
+	}
+}
+
+// The extra receive finds nothing, because the only group is blocked.
+func TestDistantFIFOBacklogOfOneGroupWaitsOnlyForItsShortPoll(t *testing.T) {
+	bubble(t, func(t *testing.T, s *stack) {
+		url := s.create("q.fifo", nil)
+		s.sendInTurns(url, 40, 1)
+		testcheck.Sleep(10 * time.Second)
+		var calls bulkCalls
+
+		s.run(worker.Options{Client: s.recorder(150 * time.Millisecond), QueueURL: url, BulkWait: 10 * time.Second, BulkHandler: calls.taking(0)})
+		testcheck.Sleep(3 * time.Second)
+
+		calls.expectSizes(t, 10, 10, 10, 10)
+	})
+}
+
 func TestFIFOBacklogKeepsAShortBulkWait(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		url := s.fourInAGroup()
@@ -196,7 +230,7 @@ func TestLargeMessagesKeepTheMemoryBounded(t *testing.T) {
 	large := strings.Repeat("x", 1<<20)
 	for small, maxHeld := range map[int]int{0: 40, 2000: 40 + 250} {
 		stubCase(t, strconv.Itoa(small), func(t *testing.T, s *stack, c *stub) {
-			backlog := &endless{stub: c, body: func(n int) string {
+			backlog := &endless{stub: c, roundTrip: 20 * time.Millisecond, body: func(n int) string {
 				if n <= small {
 					return "small"
 				}
@@ -218,11 +252,12 @@ func TestLargeMessagesKeepTheMemoryBounded(t *testing.T) {
 	}
 }
 
-// endless is a stub whose receives are always full, and take 20 ms.
+// endless is a stub whose receives are always full. Each message has its own group, and has been in the queue for an hour.
 type endless struct {
 	*stub
-	body     func(n int) string // n counts from 1
-	messages int                // guarded by stub.mu
+	roundTrip time.Duration
+	body      func(n int) string // n counts from 1
+	messages  int                // guarded by stub.mu
 }
 
 func (e *endless) ReceiveMessage(ctx context.Context, in *sqs.ReceiveMessageInput, _ ...func(*sqs.Options)) (*sqs.ReceiveMessageOutput, error) {
@@ -230,9 +265,12 @@ func (e *endless) ReceiveMessage(ctx context.Context, in *sqs.ReceiveMessageInpu
 	for range in.MaxNumberOfMessages {
 		n := e.count(&e.messages)
 		id := aws.String(strconv.Itoa(n))
-		out.Messages = append(out.Messages, types.Message{MessageId: id, ReceiptHandle: id, Body: aws.String(e.body(n))})
+		out.Messages = append(out.Messages, types.Message{
+			MessageId: id, ReceiptHandle: id, Body: aws.String(e.body(n)),
+			Attributes: map[string]string{"MessageGroupId": *id, "SentTimestamp": "0", "ApproximateFirstReceiveTimestamp": "3600000"},
+		})
 	}
-	return out, pass(ctx, 20*time.Millisecond)
+	return out, pass(ctx, e.roundTrip)
 }
 
 func TestBulkWorkersShareABacklog(t *testing.T) {
