@@ -47,6 +47,7 @@ type sink struct {
 
 	mu       sync.Mutex
 	failures map[int]int
+	highest  map[int]int // receive count
 }
 
 // Each seed chooses the flaws, the workers' options, and when the workers restart and the faults hit.
@@ -72,7 +73,7 @@ func runBulkJob(t *testing.T, s scenario, seed uint64) {
 	s.interval = time.Duration(random.IntN(20)) * time.Millisecond
 	s.work = time.Duration(random.IntN(300)) * time.Millisecond
 
-	sink := &sink{flaws: map[int]flaw{}, failures: map[int]int{}}
+	sink := &sink{flaws: map[int]flaw{}, failures: map[int]int{}, highest: map[int]int{}}
 	var poison []int
 	for n, index := range random.Perm(s.messages)[:4*len(mishaps)] {
 		f := flaw{mishaps[n%len(mishaps)], 1 + random.IntN(maxAttempts-1)}
@@ -201,14 +202,21 @@ func (s *sink) check(batch []worker.Message) {
 	j := s.job
 	// Without a policy, a message also returns at a stop, or behind a failed message of its group.
 	mayReturnUnseen := j.noRedrive || j.outages
-	// A standard queue applies a repeated visibility change to the next delivery, so two can be handled at once.
-	mayOverlap := j.outages && !j.client.record.fifo
+	// A standard queue applies a repeated visibility change to the next delivery, which a third can then overtake.
+	mayBeOvertaken := j.outages && !j.client.record.fifo
 
 	groups := map[string]bool{}
 	for _, m := range batch {
-		want := s.failures[indexOf(m.Body)] + 1
-		if m.ReceiveCount < want && !mayOverlap || m.ReceiveCount > want && !mayReturnUnseen {
-			j.t.Errorf("message %s has the receive count %d, want %d", m.Body, m.ReceiveCount, want)
+		index := indexOf(m.Body)
+		count := m.ReceiveCount
+		if mayBeOvertaken {
+			count = max(count, s.highest[index])
+		}
+		s.highest[index] = count
+
+		want := s.failures[index] + 1
+		if count < want || count > want && !mayReturnUnseen {
+			j.t.Errorf("message %s has the receive count %d, want %d", m.Body, count, want)
 		}
 		if j.noRedrive {
 			continue

@@ -35,6 +35,7 @@ type history struct {
 	handled        int      // calls of the handler
 	failures       int      // calls in which the handler asked for a retry
 	deadLettered   bool
+	mustFollow     bool // An earlier message of its group was repeated after it.
 }
 
 func newRecord(fifo bool, messages, groups int, events *testfault.Events) *record {
@@ -78,6 +79,10 @@ func (r *record) noteHandled(index int, fails bool) {
 	r.events.Notef("a handler started %d", index)
 
 	h := &r.messages[index]
+	if r.fifo && r.outages && h.handled > h.failures {
+		r.rewindGroup(index)
+	}
+	h.mustFollow = false
 	h.handled++
 	if h.handled == 1 {
 		r.unhandled--
@@ -91,6 +96,16 @@ func (r *record) noteHandled(index int, fails bool) {
 		r.violations = append(r.violations, fmt.Sprintf("message %d was handled after %d", index, r.newest[group]))
 	}
 	r.newest[group] = max(r.newest[group], index)
+}
+
+// rewindGroup allows the repetition of a message, provided that its successors are repeated too. That happens to
+// a batch whose lease ends before a delete gets through.
+func (r *record) rewindGroup(index int) {
+	group := index % r.groups
+	for later := index + r.groups; later <= r.newest[group]; later += r.groups {
+		r.messages[later].mustFollow = true
+	}
+	r.newest[group] = index
 }
 
 func (r *record) noteDeadLetter(index int) {
@@ -125,6 +140,9 @@ func (r *record) verdict() []string {
 
 	all := slices.Clone(r.violations)
 	for i, h := range r.messages {
+		if h.mustFollow {
+			all = append(all, fmt.Sprintf("message %d did not follow the repetition of an earlier one", i))
+		}
 		if r.outages && (h.deadLettered || h.handled > h.failures) {
 			continue
 		}
@@ -172,5 +190,19 @@ func TestRecordFindsViolations(t *testing.T) {
 	}
 	if want := []string{"message 0 was handled after 2"}; !slices.Equal(r.violations, want) {
 		t.Errorf("got the violations %q, want %q", r.violations, want)
+	}
+}
+
+func TestRecordAllowsOnlyOrderedRepetitionsInOutages(t *testing.T) {
+	for handled, wantViolations := range map[string]int{"0 1 2 1 2": 0, "0 1 2 0 1 2": 0, "0 1 2 1": 1, "0 1 2 0 2": 1, "0 2 1 2": 1} {
+		r := newRecord(true, 3, 1, testfault.RecordEvents(t))
+		r.outages = true
+		for body := range strings.FieldsSeq(handled) {
+			r.noteHandled(indexOf(body), false)
+		}
+
+		if got := r.verdict(); len(got) != wantViolations {
+			t.Errorf("%s has the violations %q, want %d", handled, got, wantViolations)
+		}
 	}
 }
