@@ -2,6 +2,7 @@ package filter
 
 import (
 	"bytes"
+	"encoding/json"
 	"strings"
 
 	"sqsgate/codec"
@@ -60,7 +61,7 @@ func (s termStates) attribute(a *codec.Attribute, terms []*term) bool {
 	switch {
 	case a.Binary():
 	case a.DataType == "String.Array":
-		if !valid(a.Value) {
+		if !json.Valid(a.Value) {
 			return false
 		}
 		s.array(&cursor{rest: a.Value}, terms)

@@ -3,6 +3,7 @@ package filter
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"slices"
 	"sync"
 )
@@ -50,7 +51,7 @@ type presence struct {
 // Read parses a body, and keeps its values in the fields. It returns nil if they are too many.
 func (f *Fields) Read(body []byte) *Document {
 	c := cursor{rest: body}
-	if !valid(body) || c.peek() != '{' {
+	if !json.Valid(body) || c.peek() != '{' {
 		return &Document{fields: f, invalid: true}
 	}
 
@@ -109,7 +110,7 @@ func (d *Document) findComplete(field int32) (int, bool) {
 	return slices.BinarySearchFunc(d.complete, field, func(p presence, field int32) int { return cmp.Compare(p.field, field) })
 }
 
-// readValue consumes one JSON value that lies within the node parent. maxDepth limits the recursion.
+// readValue consumes one JSON value that lies within the node parent. json.Valid has limited the depth of the recursion.
 func (r *reader) readValue(c *cursor, at candidates, parent int32) {
 	switch first := c.peek(); {
 	case len(at.fields) == 0 || r.overflowed:
