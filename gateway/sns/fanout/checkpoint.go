@@ -69,7 +69,7 @@ func (d *dispatcher) saveCheckpoints(ctx context.Context) {
 			interval = checkpointInterval
 			continue
 		}
-		next, lowest, ended := d.checkpoint(ctx, last.Head > 0)
+		next, lowest, ended := d.checkpoint(ctx)
 		if lowest != low || !samePositions(next, last) {
 			if d.Save(ctx, next, lowest) != nil {
 				return // the consumer will reopen the partition
@@ -101,7 +101,7 @@ func (d *dispatcher) saveLast(ctx context.Context) {
 		_ = d.confirm(confirming) // on failure, the checkpoint stops at the last confirmed offset
 		cancel()
 	}
-	next, lowest, _ := d.checkpoint(ctx, last.Head > 0)
+	next, lowest, _ := d.checkpoint(ctx)
 	if !samePositions(next, last) {
 		_ = d.Save(ctx, next, lowest) // the consumer logs why its journal fails
 	}
@@ -112,18 +112,14 @@ func samePositions(a, b follow.Checkpoint) bool {
 	return a.Head == b.Head && maps.Equal(a.Cursors, b.Cursors)
 }
 
-// checkpoint returns the subscription offsets that are safe to save, and the lowest of them. Release 0.3 can read only
-// empty checkpoints, so the result stays empty until a subscription first needs its offset stored here.
-func (d *dispatcher) checkpoint(ctx context.Context, had bool) (_ follow.Checkpoint, lowest int64, ended bool) {
+// checkpoint returns the subscription offsets that are safe to save, and the lowest of them.
+func (d *dispatcher) checkpoint(ctx context.Context) (_ follow.Checkpoint, lowest int64, ended bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.dropPassed()
 	d.floor = max(d.floor, d.confirmed.offset)
-	next := follow.Checkpoint{Cursors: make(map[uint64]int64), Times: make(map[uint64]int64)}
+	next := follow.Checkpoint{Head: d.floor, Cursors: make(map[uint64]int64), Times: make(map[uint64]int64)}
 	lowest = d.floor
-	if had || len(d.cursors) > 0 {
-		next.Head = d.floor
-	}
 	for _, c := range d.ordered {
 		if c.stop == nil {
 			d.finishSkipped(ctx, c)
