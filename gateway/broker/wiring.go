@@ -60,7 +60,10 @@ func (b *Broker) catalogOptions() catalog.Options {
 	o.Clock = b.Clock
 	o.Journals = journals{b}
 	o.HasOldBacklog = b.loadExpiresBacklog
-	o.OnChange = b.queueChanged
+	o.OnChange = func(q catalog.Queue, deleted bool) {
+		b.Topics.QueueChanged(q.Name)
+		b.queueChanged(q, deleted)
+	}
 	o.BeforeChange = func(ctx context.Context, before, after *catalog.Queue) func() {
 		return b.Topics.BeforeChange(ctx, before, after)
 	}

@@ -13,6 +13,8 @@ type Denial struct {
 	// Since is when the denial began, and Until when it ended. Until is 0 while it lasts.
 	Since int64 `json:"since"`
 	Until int64 `json:"until,omitempty"`
+	// Checked, unless 0, is a later time at which a gateway found that the denial still lasted.
+	Checked int64 `json:"checked,omitempty"`
 	// Starts holds, by partition, the offset below which the queue is owed the messages. It is 0 for any other partition. If
 	// Starts is nil, the queue is owed the messages that were written before Since.
 	Starts map[int64]int64 `json:"starts,omitzero"`

@@ -77,7 +77,7 @@ func (k *denialKeeper) prepare(ctx context.Context, to destination, before, afte
 	}
 
 	// The change overwrites the times from which a denial is inferred.
-	k.edit(ctx, &sub, func(ds denials) denials { return k.infer(ds, &was) })
+	k.edit(ctx, &sub, func(ds denials) denials { return k.infer(ds, &was).checked(to.queue, k.s.opts.Clock.Server()) })
 	if will.Denies() == was.Denies() {
 		return nil
 	}
@@ -106,6 +106,7 @@ func (k *denialKeeper) lift(ctx context.Context, sub *catalog.Queue, was *verdic
 	}
 
 	k.edit(ctx, sub, func(ds denials) denials {
+		ds = k.endUnwatched(ds, was)
 		if !k.s.opts.PolicyPending(was.queue) { // A policy that a declaration replaces at startup has judged no message.
 			ds = k.infer(ds, was)
 		}

@@ -16,13 +16,17 @@ import (
 // A denial discards the messages that were published during it, and no others. A subscription therefore stores when each
 // denial began and ended, so that a restart changes no verdict. The gateway that changes a queue records that
 // (denial_changes.go). A denial can also begin or end without such a record: by a restart in another mode, a date condition,
-// the creation of a queue, a crash, or a call to release 0.20. Every gateway then infers the same times from the catalog.
+// the creation of a queue, a crash, or a call to release 0.20. The gateways then infer the times from the catalog. That
+// works only until the queue changes again, so each gateway watches the queues that deny deliveries (tidy.go).
 
 const (
 	// attrDenials is the attribute that holds a subscription's denials.
 	attrDenials = "YdbDenials"
 	// maxPastDenials bounds the past denials of a subscription. The messages of a forgotten one are delivered.
 	maxPastDenials = 32
+	// checkCovers is how long after a denial was last known to last a change of its queue counts as known too. It is far below
+	// fanout.DeniedAge, so a denial that ends that much too late discards no allowed message.
+	checkCovers = 5 * time.Second
 )
 
 // denials lists the denials of a subscription in the order in which they were recorded.
@@ -55,6 +59,22 @@ func (ds denials) end(queue string, at time.Time) denials {
 	if oldest := slices.IndexFunc(ds, isPast); oldest >= 0 && len(ds) > maxPastDenials {
 		ds = slices.Delete(ds, oldest, oldest+1)
 	}
+	return ds
+}
+
+// knownUntil returns the last time at which a present denial was known to last.
+func knownUntil(d *fanout.Denial) time.Time { return time.UnixMilli(max(d.Since, d.Checked)) }
+
+// checked returns ds with the present denial of a queue, if there is one, known to last at the given time. It leaves ds as it
+// is if that is nearly known, which spares a write.
+func (ds denials) checked(queue string, at time.Time) denials {
+	i := ds.present(queue)
+	if i < 0 || at.Sub(knownUntil(&ds[i])) < checkCovers/2 {
+		return ds
+	}
+
+	ds = slices.Clone(ds)
+	ds[i].Checked = at.UnixMilli()
 	return ds
 }
 
@@ -93,6 +113,9 @@ type verdict struct {
 	destination
 	q, onPath *catalog.Queue // as in Access
 }
+
+// modified returns when the attributes of either queue last changed, rounded down to a second.
+func (v *verdict) modified() time.Time { return time.Unix(max(v.q.Modified, v.onPath.Modified), 0) }
 
 // denialKeeper reads and writes the denials of subscriptions.
 type denialKeeper struct {
@@ -153,20 +176,37 @@ func (k *denialKeeper) describe(target *fanout.Target, to destination, q *catalo
 // infer adds the beginning or the end of a denial that the verdict shows, but that nobody has recorded. In doubt, a denial
 // begins late and ends early, so that no message is lost.
 func (k *denialKeeper) infer(ds denials, v *verdict) denials {
+	ds = k.endUnwatched(ds, v)
 	i := ds.present(v.queue)
 	if i < 0 && !v.Denies() {
 		return ds
 	}
 
-	modified := time.Unix(max(v.q.Modified, v.onPath.Modified), 0) // The stored times are rounded down.
+	modified := v.modified()
 	since := latest(k.enforcedSince(v.Enforcement), v.Scheduled)
 	if !v.Denies() {
 		return ds.end(v.queue, latest(since, modified))
 	}
 	if i >= 0 && !v.Scheduled.After(latest(modified.Add(time.Second), time.UnixMilli(ds[i].Since))) {
-		return ds // No date condition has interrupted it.
+		return ds.checked(v.queue, modified) // No date condition has interrupted it.
 	}
-	return ds.begin(fanout.Denial{Queue: v.queue, Since: latest(since, k.unchangedSince(v)).UnixMilli()})
+	ds = ds.begin(fanout.Denial{Queue: v.queue, Since: latest(since, k.unchangedSince(v)).UnixMilli()})
+	return ds.checked(v.queue, modified)
+}
+
+// endUnwatched ends the present denial of a queue where the knowledge of it ends, if the queue was modified after that and before
+// this gateway started. The catalog keeps only the time of the last change, and an earlier one may have lifted the denial.
+func (k *denialKeeper) endUnwatched(ds denials, v *verdict) denials {
+	i := ds.present(v.queue)
+	if i < 0 {
+		return ds
+	}
+
+	known := knownUntil(&ds[i])
+	if v.modified().Sub(known) > checkCovers && v.modified().Before(k.start()) {
+		return ds.end(v.queue, known)
+	}
+	return ds
 }
 
 // unchangedSince returns a write time from which messages were certainly not published under other policies or tags.

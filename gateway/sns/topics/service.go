@@ -110,6 +110,14 @@ func New(o Options) *Service {
 	return s
 }
 
+// QueueChanged is called by the goroutine that follows the catalog's log, for every change of a queue. That includes the queues
+// that it reads at startup.
+func (s *Service) QueueChanged(name string) {
+	if !s.opts.NoDeliveries {
+		s.tidier.queueChanged(name)
+	}
+}
+
 // BeforeChange is catalog.Options.BeforeChange.
 func (s *Service) BeforeChange(ctx context.Context, before, after *catalog.Queue) (finish func()) {
 	return s.denials.beforeChange(ctx, before, after)

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -31,6 +32,11 @@ type tidier struct {
 	s    *Service
 	task *ondemand.Task
 	due  dueTopics
+
+	mu sync.Mutex
+	// changedPaths holds the paths of the YDB topics whose queues have changed since the last round.
+	changedPaths map[string]bool
+
 	// logged limits the warnings about failed writes, which an outage would cause for every subscription.
 	logged repeats.Line
 }
@@ -47,10 +53,40 @@ func (t *tidier) request(entryName string) {
 	t.task.Wake()
 }
 
+// queueChanged has the denials by a queue checked soon. Every gateway does that, because the gateway that has changed the queue
+// and the owner of the SNS topic may both run release 0.20, which records no denials.
+func (t *tidier) queueChanged(name string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.changedPaths == nil {
+		t.changedPaths = make(map[string]bool)
+	}
+	t.changedPaths[pathOf(name)] = true
+	t.task.Wake()
+}
+
+// noteDenied makes the SNS topics due that have a present denial by one of the changed queues.
+func (t *tidier) noteDenied() {
+	t.mu.Lock()
+	paths := t.changedPaths
+	t.changedPaths = nil
+	t.mu.Unlock()
+
+	for path := range paths {
+		for _, to := range t.s.index.destinationsOn(path) {
+			sub, _, _ := t.s.entries.Cached(to.subscription)
+			if denialsOf(sub.Attributes).present(to.queue) >= 0 {
+				t.due.note(to.subscription, false)
+			}
+		}
+	}
+}
+
 func (t *tidier) run() {
-	if !retry.Wait(t.s.lifetime, tidyDelay, nil) {
+	if !retry.Wait(t.s.lifetime, tidyDelay, nil) || t.s.opts.Catalog.Await(t.s.lifetime) != nil {
 		return
 	}
+	t.noteDenied()
 
 	var g errgroup.Group
 	g.SetLimit(lookupsAtOnce)

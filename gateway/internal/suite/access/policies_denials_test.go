@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -82,18 +83,24 @@ func (d *deployment) untag(key string) {
 	d.Call("UntagQueue", object{"QueueUrl": "q", "TagKeys": []string{key}})
 }
 
-// forgetDenials leaves the subscription as release 0.20 stores it.
-func (d *deployment) forgetDenials() {
-	_, err := d.Catalog.SetAttributes(d.t.Context(), entry.Subscription("t", "q"), teststack.Attributes{"YdbDenials": ""})
+func (d *deployment) storedDenials() string {
+	sub, _, _ := d.Catalog.SNS().Cached(entry.Subscription("t", "q"))
+	return sub.Attributes["YdbDenials"]
+}
+
+func (d *deployment) storeDenials(record string) {
+	_, err := d.Catalog.SetAttributes(d.t.Context(), entry.Subscription("t", "q"), teststack.Attributes{"YdbDenials": record})
 	testcheck.Must(d.t, err)
 }
+
+// forgetDenials leaves the subscription as release 0.20 stores it.
+func (d *deployment) forgetDenials() { d.storeDenials("") }
 
 // wantNoRecord checks that the subscription has forgotten its denials.
 func (d *deployment) wantNoRecord() {
 	d.t.Helper()
 	testcheck.Elapse(2 * time.Minute)
-	sub, _, _ := d.Catalog.SNS().Cached(entry.Subscription("t", "q"))
-	if record := sub.Attributes["YdbDenials"]; record != "" {
+	if record := d.storedDenials(); record != "" {
 		d.t.Errorf("the subscription still stores %s", record)
 	}
 }
@@ -275,6 +282,58 @@ func TestRestartChangesNoVerdictBehindABacklog(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Release 0.20 keeps the record of a denial that it lifts. Here no other gateway runs until the queue has changed again.
+func TestUnwatchedEndOfADenialLosesNoBacklog(t *testing.T) {
+	t.Parallel()
+	deny := func(d *deployment) { d.setPolicy(denyDeliveries()) }
+	restart := func(d *deployment) { d.restart("enforce") }
+	for name, c := range map[string]struct {
+		change, restart func(*deployment)
+		also            []string
+	}{
+		"attribute": {restart: restart, change: func(d *deployment) {
+			d.Call("SetQueueAttributes", teststack.SetAttributesParams("q", object{"VisibilityTimeout": "5"}))
+		}},
+		"denial":                     {change: deny, restart: restart},
+		"denial that the file lifts": {change: deny, restart: func(d *deployment) { d.restartWithPolicy(allowDeliveries()) }, also: []string{"early"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			deploy(t, "enforce", func() []string { return []string{denyDeliveries()} }, func(d *deployment) {
+				stale := d.storedDenials()
+				restore := d.RejectWriteSessions("q")
+				d.setPolicy(allowDeliveries())
+				d.publish("backlog")
+				testcheck.Elapse(time.Minute)
+				c.change(d)
+				d.storeDenials(stale)
+
+				c.restart(d)
+				restore()
+				testcheck.Elapse(time.Minute)
+				d.setPolicy(allowDeliveries())
+				d.WantDrained("q", append([]string{"backlog"}, c.also...)...)
+				d.wantNoRecord()
+			})
+		})
+	}
+}
+
+// The owner of the topic may run release 0.20, so the other gateways must not leave the record to it.
+func TestGatewayThatDeliversNothingRecordsTheEndOfADenial(t *testing.T) {
+	t.Parallel()
+	deploy(t, "enforce", func() []string { return []string{denyDeliveries()} }, func(d *deployment) {
+		testcheck.Elapse(10 * time.Second) // The next periodic review is 20 seconds away.
+		stale := d.storedDenials()
+		d.setPolicy(allowDeliveries())
+		d.storeDenials(stale)
+
+		testcheck.Elapse(2 * time.Second)
+		if record := d.storedDenials(); !strings.Contains(record, `"until"`) {
+			t.Errorf("the subscription stores %s", record)
+		}
+	})
 }
 
 func TestBacklogOutlastsManyDenials(t *testing.T) {
