@@ -12,9 +12,9 @@ import (
 // Beginning to search a partition takes several round trips, however few messages it has. A search therefore takes
 // small partitions concurrently, if the page would reach them all, and then merges their results in order.
 
-// spareMatches is how many matches beyond a full page a selective search may find and then discard. How many messages
+// SpareMatches is how many matches beyond a full page a selective search may find and then discard. How many messages
 // match is not known when the page begins.
-const spareMatches = 1000
+const SpareMatches = 1000
 
 // stretch is the offsets [from, End) that a search has to cover in one partition.
 type stretch struct {
@@ -52,8 +52,8 @@ func (s *search) forwards(ctx context.Context) (*Position, error) {
 // an equal share of what the page may still read, and the earlier ones must not be expected to fill the page.
 func (s *search) fitting(rest []stretch) int {
 	room := float64(s.Max - len(s.found))
-	if s.selective() {
-		room += spareMatches
+	if s.Selective() {
+		room += SpareMatches
 	}
 	matchRate := 1.0
 	if s.covered > 0 {
@@ -88,7 +88,12 @@ func (s *search) searchTogether(ctx context.Context, stretches []stretch) (*Posi
 
 	parts := make([]*partSearch, len(stretches))
 	for i, r := range stretches {
-		part := s.newPart(r, len(stretches))
+		// The first partition is not held to a share, because the sizes of the messages may be unknown.
+		sharers := len(stretches)
+		if i == 0 {
+			sharers = 1
+		}
+		part := s.newPart(r, sharers)
 		parts[i] = part
 		if i == 0 && s.covered == 0 {
 			running.Go(func() { part.run(ctx) })

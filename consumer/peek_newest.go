@@ -34,7 +34,7 @@ func (s *search) backwards(ctx context.Context, part *PartitionOverview) (*Posit
 	// scan must return all matches of an offset range, because the newest come last. The caller's limit applies at the end.
 	log := s.log
 	var found []Peeked
-	s.Max = peekMessages
+	s.Max = PeekMessages
 	stride := int64(1)
 	for end > first && len(found) < maxMessages && s.horizon >= since {
 		if stride > 1 && s.exhausted() {

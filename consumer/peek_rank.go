@@ -150,7 +150,7 @@ func (k *ranking) readTop(ctx context.Context) error {
 
 	k.ends = time.Now().Add(k.period)
 	byContents := k.Matcher != nil || k.Since != 0 || k.Until != 0
-	for batch := firstRankedBatch; len(k.found) < k.Max && len(k.blockers) > 0; batch = min(4*batch, peekMessages) {
+	for batch := firstRankedBatch; len(k.found) < k.Max && len(k.blockers) > 0; batch = min(4*batch, PeekMessages) {
 		if k.exhausted() {
 			k.incomplete = true
 			break

@@ -49,7 +49,7 @@ func (p *rankedPartition) listBlockers(ctx context.Context) error {
 		var next int64
 		err := p.ask(ctx, func(m *lease.Machine, now int64) {
 			var offsets []int64
-			offsets, next = m.Candidates(now, from, end, peekMessages, p.filter)
+			offsets, next = m.Candidates(now, from, end, PeekMessages, p.filter)
 			for _, offset := range offsets {
 				listed = append(listed, blocker{Position: Position{id, offset}, receives: m.Receives(offset), in: p})
 			}

@@ -3,6 +3,7 @@ package broker
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"time"
 
@@ -29,19 +30,30 @@ type Peeked struct {
 // span is the range of offsets that remains to be searched in one partition.
 type span struct {
 	consumer.Span
-	shard *Queue
+	shard        *Queue
+	messageBytes int64 // see consumer.Outline
+	clipped      bool  // the caller wants no messages from End on
 }
 
 // Peek returns a page of messages without receiving them or starting to consume the topic. Pass the previous page's
 // Cursor to continue, or nil to start. p must satisfy ValidPeek, except that p.Newest is allowed without
 // p.OnePartition.
 func (b *Broker) Peek(ctx context.Context, q *Queue, p forward.Peek, cursor []consumer.Position) (*Peeked, error) {
+	return b.PeekWithin(ctx, q, p, cursor, nil)
+}
+
+// PeekWithin is like Peek, but searches only the given offsets, by partition. Nil means all offsets, and is required
+// with p.Newest or p.Ranked.
+func (b *Broker) PeekWithin(ctx context.Context, q *Queue, p forward.Peek, cursor []consumer.Position, within map[int64]consumer.Span) (*Peeked, error) {
 	if !p.Newest && len(cursor) > 0 {
 		p.Partition, p.Offset = cursor[0].Partition, cursor[0].Offset
 	}
 	spans, err := b.spans(ctx, q, &p, cursor)
 	if err != nil {
 		return nil, err
+	}
+	if within != nil {
+		spans = clip(spans, within)
 	}
 	if p.Ranked {
 		return b.peekRanked(ctx, p, spans)
@@ -51,7 +63,9 @@ func (b *Broker) Peek(ctx context.Context, q *Queue, p forward.Peek, cursor []co
 	if p.Newest {
 		err = b.peekNewest(ctx, q, p, spans, len(cursor) > 0, out)
 	} else {
-		err = b.peekInOrder(ctx, p, spans, len(q.Shards()) > 1, out)
+		// The next partition may have another owner, or other offsets of interest.
+		p.OnePartition = p.OnePartition || len(q.Shards()) > 1 || within != nil
+		err = b.peekInOrder(ctx, p, spans, out)
 	}
 	for _, s := range spans {
 		if s.From >= s.End {
@@ -74,24 +88,23 @@ func (b *Broker) spans(ctx context.Context, q *Queue, p *forward.Peek, cursor []
 	for _, at := range cursor {
 		ends[at.Partition] = at.Offset
 	}
-	byShard, err := b.Consumer.Offsets(ctx, q.spec)
+	outlines, err := b.Consumer.Outlines(ctx, q.spec)
 	if err != nil {
 		return nil, err
 	}
-	for i, shard := range q.Shards() {
-		for _, offsets := range byShard[i] {
-			s := offsets.Span(lease.State(p.State))
-			if s.Partition == p.Partition {
-				s.From = max(s.From, p.Offset)
-				known = true
-			}
-			if p.Newest && cursor != nil {
-				s.End = ends[s.Partition]
-			}
-			later := s.Partition > p.Partition && !p.OnePartition
-			if s.From < s.End && (s.Partition == p.Partition || later) {
-				spans = append(spans, span{s, shard})
-			}
+	shards := q.Shards()
+	for _, outline := range outlines {
+		s := outline.Span(lease.State(p.State))
+		if s.Partition == p.Partition {
+			s.From = max(s.From, p.Offset)
+			known = true
+		}
+		if p.Newest && cursor != nil {
+			s.End = ends[s.Partition]
+		}
+		later := s.Partition > p.Partition && !p.OnePartition
+		if s.From < s.End && (s.Partition == p.Partition || later) {
+			spans = append(spans, span{Span: s, shard: shards[outline.Shard], messageBytes: outline.MessageBytes})
 		}
 	}
 	if !known {
@@ -99,6 +112,42 @@ func (b *Broker) spans(ctx context.Context, q *Queue, p *forward.Peek, cursor []
 	}
 	slices.SortFunc(spans, func(a, b span) int { return cmp.Compare(a.Partition, b.Partition) })
 	return spans, nil
+}
+
+// clip returns the parts of the spans that lie within the wanted offsets.
+func clip(spans []span, wanted map[int64]consumer.Span) (clipped []span) {
+	for _, s := range spans {
+		w := wanted[s.Partition]
+		s.clipped = w.End <= s.End
+		s.From = max(s.From, w.From)
+		s.End = min(s.End, w.End)
+		if s.From < s.End {
+			clipped = append(clipped, s)
+		}
+	}
+	return clipped
+}
+
+// Lineage returns all offsets of the given partitions and of their ancestors, for PeekWithin. A message group is ordered
+// only within those.
+func (b *Broker) Lineage(ctx context.Context, q *Queue, partitions []int64) (map[int64]consumer.Span, error) {
+	outlines, err := b.Consumer.Outlines(ctx, q.spec)
+	if err != nil {
+		return nil, err
+	}
+	parents := make(map[int64][]int64, len(outlines))
+	for _, p := range outlines {
+		parents[p.Partition] = p.Parents
+	}
+
+	lineage := make(map[int64]consumer.Span)
+	for rest := slices.Clone(partitions); len(rest) > 0; rest = rest[1:] {
+		if _, seen := lineage[rest[0]]; !seen {
+			lineage[rest[0]] = consumer.Span{Partition: rest[0], End: math.MaxInt64}
+			rest = append(rest, parents[rest[0]]...)
+		}
+	}
+	return lineage, nil
 }
 
 // peekShard gets a page of messages from the gateway that owns a shard.
@@ -111,52 +160,6 @@ func (b *Broker) peekShard(ctx context.Context, shard *Queue, p forward.Peek) (*
 		o.peeked.Entries[i].shard = shard
 	}
 	return o.peeked, nil
-}
-
-// peekInOrder searches in order of partition and offset, and shrinks the given offset ranges to what is left to search.
-func (b *Broker) peekInOrder(ctx context.Context, p forward.Peek, spans []span, sharded bool, out *Peeked) error {
-	p.OnePartition = p.OnePartition || sharded // The next partition may have another owner.
-	size := 0
-	ends := time.Now().Add(fillTime)
-	for ; len(spans) > 0; spans = spans[1:] {
-		full := p.Max <= 0 || size >= peekPageBytes/4
-		if full || !time.Now().Before(ends) {
-			break
-		}
-		p.Partition, p.Offset = spans[0].Partition, spans[0].From
-		page, err := b.peekShard(ctx, spans[0].shard, p)
-		if err != nil {
-			return err
-		}
-		out.Entries = append(out.Entries, page.Entries...)
-		out.Scanned += int64(page.Scanned)
-		p.Max -= len(page.Entries)
-		for i := range page.Entries {
-			size += clientBytes(&page.Entries[i].Message)
-		}
-		if page.Next != nil {
-			out.Cursor = []consumer.Position{*page.Next} // The owner may know of messages beyond the offset ranges in spans.
-		}
-		if page.Next != nil || !p.OnePartition {
-			skipTo(spans, page.Next)
-			return nil
-		}
-		spans[0].From = spans[0].End
-	}
-	return nil
-}
-
-// skipTo removes the offsets before next from the spans, or all offsets if next is nil.
-func skipTo(spans []span, next *consumer.Position) {
-	for i := range spans {
-		s := &spans[i]
-		switch {
-		case next == nil, s.Partition < next.Partition:
-			s.From = s.End
-		case s.Partition == next.Partition:
-			s.From = max(s.From, next.Offset)
-		}
-	}
 }
 
 // Reach returns the write time of the oldest message that the topic still retains for replay, in Unix milliseconds, or 0.

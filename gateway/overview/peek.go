@@ -156,6 +156,11 @@ func (o *Overview) awaitPublications(ctx context.Context, q *broker.Queue, query
 // peek returns a page of the messages that match a query, without receiving them. p supplies further search options.
 // Errors come from the broker, or wrap admin.ErrInvalidQuery.
 func (o *Overview) peek(ctx context.Context, q *broker.Queue, query *admin.MessageQuery, p forward.Peek) (*broker.Peeked, error) {
+	return o.peekWithin(ctx, q, query, p, nil)
+}
+
+// peekWithin is like peek, but searches only some offsets. See broker.Broker.PeekWithin.
+func (o *Overview) peekWithin(ctx context.Context, q *broker.Queue, query *admin.MessageQuery, p forward.Peek, within map[int64]consumer.Span) (*broker.Peeked, error) {
 	if err := completePeek(&p, q, query); err != nil {
 		return nil, err
 	}
@@ -163,7 +168,7 @@ func (o *Overview) peek(ctx context.Context, q *broker.Queue, query *admin.Messa
 	if err != nil {
 		return nil, err
 	}
-	page, err := o.broker.Peek(ctx, q, p, cursor)
+	page, err := o.broker.PeekWithin(ctx, q, p, cursor, within)
 	if errors.Is(err, consumer.ErrNoPartition) {
 		return nil, invalidQuery("the queue has no partition %d", p.Partition)
 	}

@@ -1,7 +1,6 @@
 package overview
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -44,33 +43,31 @@ func parsePositions(q *broker.Queue, token string, query *admin.MessageQuery) (o
 }
 
 // peekAt returns a page of the messages at the given offsets that match the query, and the offsets that are left for
-// later pages. It ignores the query's order and page token.
-func (o *Overview) peekAt(ctx context.Context, q *broker.Queue, query admin.MessageQuery, p forward.Peek, positions operator.Positions) (*broker.Peeked, operator.Positions, error) {
+// later pages. It searches at most maxPartitions, and ignores the query's order and page token.
+func (o *Overview) peekAt(ctx context.Context, q *broker.Queue, query admin.MessageQuery, p forward.Peek, positions operator.Positions, maxPartitions int) (*broker.Peeked, operator.Positions, error) {
 	if len(positions.List) == 0 {
 		return new(broker.Peeked), positions, nil
 	}
-	first := positions.List[0]
-	next := operator.Position{Partition: first.Partition + 1}
-	same, _ := positions.Split(next)
-	page := new(broker.Peeked)
-	if query.Partition == nil || *query.Partition == first.Partition {
-		span := same.List[len(same.List)-1].Offset + 1 - first.Offset
-		query.Limit = int(min(int64(cmp.Or(query.Limit, admin.DefaultMessageLimit)), span))
-		query.Partition = &first.Partition
-		query.Offset = max(query.Offset, first.Offset)
-		query.Newest = false
-		query.PageToken = ""
-		var err error
-		if page, err = o.peek(ctx, q, &query, p); err != nil {
-			return nil, positions, err
-		}
+	within := make(map[int64]consumer.Span)
+	rest := positions
+	for len(rest.List) > 0 && len(within) < maxPartitions {
+		first := rest.List[0]
+		var same operator.Positions
+		same, rest = rest.Split(operator.Position{Partition: first.Partition + 1})
+		within[first.Partition] = consumer.Span{Partition: first.Partition, From: first.Offset, End: same.List[len(same.List)-1].Offset + 1}
+	}
+
+	query.Newest = false
+	query.PageToken = ""
+	page, err := o.peekWithin(ctx, q, &query, p, within)
+	if err != nil {
+		return nil, positions, err
 	}
 	if len(page.Cursor) > 0 {
-		next = operator.Position(page.Cursor[0])
+		_, rest = positions.Split(operator.Position(page.Cursor[0]))
 	}
-	_, rest := positions.Split(next)
 	page.Entries = slices.DeleteFunc(page.Entries, func(e broker.PageEntry) bool {
-		return !same.Contains(e.Message.Partition, e.Message.Offset)
+		return !positions.Contains(e.Message.Partition, e.Message.Offset)
 	})
 	page.Remaining = int64(len(rest.List))
 	page.Cursor = nil

@@ -54,19 +54,29 @@ func parseSkippedGroups(token string) (skippedGroups, error) {
 }
 
 // firstInFlight returns the position of the first in-flight message in each FIFO group that the given messages belong
-// to. It does not search beyond the last of those messages.
+// to. It searches only their partitions and the ancestors of those, and not beyond the last of the messages.
 func (o *Overview) firstInFlight(ctx context.Context, q *broker.Queue, entries []broker.PageEntry) (map[string]operator.Position, error) {
+	if len(entries) == 0 {
+		return map[string]operator.Position{}, nil
+	}
 	groups := make(map[string]bool)
+	partitions := make([]int64, len(entries))
 	for i := range entries {
 		groups[entries[i].Message.Group] = true
+		partitions[i] = entries[i].Message.Partition
 	}
+	lineage, err := o.broker.Lineage(ctx, q, partitions)
+	if err != nil {
+		return nil, err
+	}
+
 	query := admin.MessageQuery{State: operator.StateInFlight, Limit: operator.MaxMessageLimit, BodyLimit: 1}
 	if len(groups) == 1 {
 		query.Group = entries[0].Message.Group
 	}
 	first := make(map[string]operator.Position)
-	for more := len(entries) > 0; more; {
-		page, err := o.peek(ctx, q, &query, forward.Peek{})
+	for more := true; more; {
+		page, err := o.peekWithin(ctx, q, &query, forward.Peek{}, lineage)
 		if err != nil {
 			return nil, err
 		}
@@ -100,7 +110,7 @@ func (e *editor) skipRejected(ctx context.Context, entries []broker.PageEntry) e
 
 	query := admin.MessageQuery{Limit: operator.MaxMessageLimit, BodyLimit: 1}
 	for rest := positionsOf(e.queue, entries); len(rest.List) > 0; {
-		page, left, err := e.overview.peekAt(ctx, e.queue, query, forward.Peek{}, rest)
+		page, left, err := e.overview.peekAt(ctx, e.queue, query, forward.Peek{}, rest, len(rest.List))
 		if err != nil {
 			return err
 		}

@@ -161,23 +161,28 @@ func TestPagesOfUnequalPartitions(t *testing.T) {
 func TestPageEndsAtASlowPartition(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		q := newWideQueue(t, "q", listRoundTrip, []int{3, 3, 3, 3})
-		undo := q.Control.Intercept(func(p topicd.Passing) topicd.Fault {
-			request, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient) // nil for other messages
-			topics := request.GetInitRequest().GetTopicsReadSettings()
-			return topicd.Fault{Drop: p.Path == "/local/q" && len(topics) == 1 && slices.Contains(topics[0].GetPartitionIds(), 2)}
-		})
-		page := q.PeekMessages("q/messages?limit=1000")
-		undo()
-		if got := pageBodies(page); !slices.Equal(got, q.bodies[:5]) {
-			t.Errorf("the page has %q, want the messages of the first two partitions", got)
-		}
-		testcheck.Sleep(time.Minute)
-		rest := pageBodies(q.PeekMessages("q/messages?limit=1000&page_token=" + page.NextPageToken))
-		if !slices.Equal(rest, q.bodies[5:]) {
-			t.Errorf("the next page has %q, want %q", rest, q.bodies[5:])
-		}
+		wantPageToEndAtPartition2(t, newWideQueue(t, "q", listRoundTrip, []int{3, 3, 3, 3}))
 	})
+	synctest.Test(t, func(t *testing.T) { wantPageToEndAtPartition2(t, newShardedQueue(t, "q", 2, []int{2, 3, 3, 3}, 0)) })
+}
+
+func wantPageToEndAtPartition2(t *testing.T, q *wideQueue) {
+	t.Helper()
+	undo := q.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+		request, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient) // nil for other messages
+		topics := request.GetInitRequest().GetTopicsReadSettings()
+		return topicd.Fault{Drop: p.Path == "/local/q" && len(topics) == 1 && slices.Contains(topics[0].GetPartitionIds(), 2)}
+	})
+	page := q.PeekMessages("q/messages?limit=1000")
+	undo()
+	if got := pageBodies(page); !slices.Equal(got, q.bodies[:5]) {
+		t.Errorf("the page has %q, want the messages of the first two partitions", got)
+	}
+	testcheck.Sleep(time.Minute)
+	rest := pageBodies(q.PeekMessages("q/messages?limit=1000&page_token=" + page.NextPageToken))
+	if !slices.Equal(rest, q.bodies[5:]) {
+		t.Errorf("the next page has %q, want %q", rest, q.bodies[5:])
+	}
 }
 
 // The first page opens the queue. That alone is no reason to leave half of the read quota unused.
