@@ -99,6 +99,10 @@ func isEscapedJSON(text []byte, starts string, mayBeTruncated bool) bool {
 		return false
 	}
 
+	for _, number := range []string{"NaN", "Infinity"} { // JSON lacks them, but Python writes them by default.
+		text = bytes.ReplaceAll(text, []byte(number), []byte("0"))
+	}
+
 	values := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	for {
 		if _, err := values.ReadValue(); err != nil {

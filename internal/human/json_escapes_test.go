@@ -21,6 +21,10 @@ func TestFindDecodesTheEscapesOfJSON(t *testing.T) {
 		{`["[\"[\\\"\\\\u00e9\\\"]\"]"]`, "é", `["["["é"]"]"]`},
 		{`{"Message":"[\"\\u00e9\"]"}`, `"\u00e9"`, `{"Message":"["\u00e9"]"}`},
 
+		// Python writes these numbers by default.
+		{`[NaN,"\u00e9",-Infinity]`, "é", `[NaN,"é",-Infinity]`},
+		{`{"Message":"[Infinity,\"\\u00e9\"]"}`, "é", `{"Message":"[Infinity,"é"]"}`},
+
 		// A backslash that the message means is not an escape.
 		{`{"path":"C:\\u0416x"}`, "Ж", ""},
 		{`{"dir":"C:\\temp\\new"}`, "temp", `{"dir":"C:\temp\new"}`},
