@@ -27,6 +27,7 @@ func startPair(t *testing.T, secondProgram string, flags []string) (database, fi
 	database = start(t, testedBinary(), append([]string{"topicd"}, databaseFlags...)...)
 
 	flags = append(slices.DeleteFunc(slices.Clone(flags), ofDatabase), "--ydb=grpc://"+database.Topic+"/local", "--peer-listen=127.0.0.1:0")
+	flags = append(flags, "--topic-retention=1h") // as with the embedded topic server
 	if !hasToken(flags) {
 		flags = append(flags, "--admin-token="+proxyToken)
 	}
