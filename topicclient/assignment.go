@@ -33,6 +33,8 @@ type assignment struct {
 	// claimed is the number of messages at the start of queue that the application is working on.
 	claimed   int
 	claimedAt time.Time
+	// interrupt ends the context of the handler that has the claimed messages. It is nil if there is none to end.
+	interrupt context.CancelCauseFunc
 	// decoded has the results for the first messages of queue, because the SDK's data can be read only once. Only the
 	// goroutine that has claimed the messages uses it, without the mutex.
 	decoded []decoded

@@ -18,9 +18,12 @@ const (
 // ConsumeOptions configures [Reader.Consume].
 type ConsumeOptions struct {
 	// Handler gets a batch of one partition. It is required. If it returns nil, the batch is committed. After an error, it
-	// gets the same messages again, perhaps with later ones, after a pause that grows from 0.1 to 30 seconds. Its context
-	// ends with that of Consume, or when the Reader has lost the partition. It may keep and rearrange the batch, but a
-	// retry has the same bodies and attribute maps, so it must not change those. A panic is not recovered.
+	// gets the same messages again, perhaps with later ones, after a pause that grows from 0.1 to 30 seconds. It may keep and
+	// rearrange the batch, but a retry has the same bodies and attribute maps, so it must not change those. A panic is not
+	// recovered.
+	//
+	// Its context ends with that of Consume, or when the Reader has lost the partition. It also ends if the call has taken ten
+	// minutes, and a handover or a reconnection waits for it. That limit doubles each time.
 	Handler func(ctx context.Context, batch []Received) error
 
 	// Undecodable is called instead of Handler for a message that cannot be decoded, with the message's position and an
@@ -91,9 +94,10 @@ func (r *Reader) Consume(ctx context.Context, opts ConsumeOptions) error {
 
 // handle passes one batch to the application. It calls stop if Consume must end.
 func (r *Reader) handle(ctx context.Context, c claim, opts *ConsumeOptions, stop func(error)) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(c.ctx, cancel)()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(c.ctx, func() { cancel(nil) })()
+	r.inbox.allowInterrupt(c, cancel)
 
 	var b batch
 	result := abandoned
@@ -114,9 +118,9 @@ func (r *Reader) handle(ctx context.Context, c claim, opts *ConsumeOptions, stop
 
 	if err == nil {
 		result = finished
-	} else if ctx.Err() == nil {
+	} else if ctx.Err() == nil || errors.Is(context.Cause(ctx), errInterrupted) {
 		result = failed
 		r.warn("the handler has failed; its partition waits for a retry",
-			slog.Int64("partition", c.partition), slog.Int64("offset", c.entries[0].stored.Offset), slog.Any("error", err))
+			slog.Int64("partition", c.partition), slog.Int64("offset", c.entries[0].stored.Offset), slog.Any("error", errors.Join(err, context.Cause(ctx))))
 	}
 }

@@ -151,6 +151,32 @@ func TestHangingHandlerHoldsUpOtherPartitionsForAMinuteAtMost(t *testing.T) {
 	})
 }
 
+// The failing partition loses messages from the buffer, so the session must be replaced while another handler hangs.
+func TestHangingHandlerIsInterruptedForANewSession(t *testing.T) {
+	t.Parallel()
+	runEvents(t, topicd.Options{}, 3, func(t *testing.T, e events) {
+		var done tally
+		mended := time.Now().Add(20 * time.Second)
+		e.consume(e.open(topicclient.ReaderOptions{BufferBytes: 200_000}), topicclient.ConsumeOptions{Handler: func(ctx context.Context, batch []topicclient.Received) error {
+			if batch[0].Partition == 2 {
+				<-ctx.Done()
+				return ctx.Err()
+			}
+			if time.Now().Before(mended) {
+				return errSinkDown
+			}
+			done.add(batch...)
+			return nil
+		}})
+		e.write(2, "hangs")
+		e.fill(1, 200, 10_000)
+		testcheck.Elapse(time.Minute)
+		e.write(1, "other")
+		testcheck.Elapse(10 * time.Minute)
+		done.wantEachOnce(t, 201)
+	})
+}
+
 // The server's first response fills the buffer with one partition, whose messages take minutes.
 func TestSlowPartitionDoesNotStarveTheOthers(t *testing.T) {
 	t.Parallel()

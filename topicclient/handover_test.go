@@ -8,6 +8,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/retry"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicclient"
 	"sqsgate/topicd"
@@ -65,6 +66,39 @@ func TestHandoverWaitsForTheRunningHandler(t *testing.T) {
 		done.wantEachOnce(t, 6)
 		if got := second.Stats().Handled; got != 2 {
 			t.Errorf("the second reader has handled %d messages, want 2", got)
+		}
+	})
+}
+
+// While a handover waits, the reader cannot start the partitions of a split.
+func TestHandoverInterruptsALongCallWithGrowingPatience(t *testing.T) {
+	t.Parallel()
+	runEvents(t, topicd.Options{}, 2, func(t *testing.T, e events) {
+		var done tally
+		r := e.open(topicclient.ReaderOptions{})
+		e.consume(r, topicclient.ConsumeOptions{Handler: func(ctx context.Context, batch []topicclient.Received) error {
+			if batch[0].Partition == 0 && !retry.Wait(ctx, 15*time.Minute, nil) {
+				return ctx.Err()
+			}
+			done.add(batch...)
+			return nil
+		}})
+		rebalance := func() {
+			testcheck.Elapse(time.Second)
+			testcheck.Must(t, e.Control.Rebalance(eventsTopic, "analytics"))
+		}
+		e.write(0, "slow")
+		rebalance()
+		e.split(1)
+		e.write(2, "other")
+		testcheck.Elapse(11 * time.Minute)
+		done.wantEachOnce(t, 1)
+
+		rebalance()
+		testcheck.Elapse(15 * time.Minute)
+		done.wantEachOnce(t, 2)
+		if got := r.Stats().Failures; got != 1 {
+			t.Errorf("got %d failures, want 1", got)
 		}
 	})
 }

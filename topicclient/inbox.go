@@ -10,8 +10,8 @@ import (
 )
 
 // inbox is the state of a Reader: its partitions, and their unfinished messages. This file has the buffer's limit,
-// inbox_events.go what the server changes, inbox_claims.go what the application changes, and inbox_shed.go the sharing
-// of a full buffer.
+// inbox_events.go what the server changes, inbox_claims.go what the application changes, inbox_shed.go the sharing
+// of a full buffer, and inbox_interrupt.go the limit for handlers that hang.
 type inbox struct {
 	limit int64 // ReaderOptions.BufferBytes
 
@@ -27,6 +27,8 @@ type inbox struct {
 	busy map[int64]bool
 	// concurrency is that of a running call of Consume, or 0.
 	concurrency int
+	// patience is how long a handler may hold up other partitions; see interruptHanging.
+	patience time.Duration
 	// handovers counts the SDK's calls of Reader.handOver. During one, the SDK confirms no other request of the server.
 	handovers int
 	// restarting means that the session is replaced as soon as the claimed messages are finished and committed.
@@ -51,7 +53,10 @@ func (s signal) send() {
 }
 
 func newInbox(limit int64) *inbox {
-	return &inbox{limit: limit, wakePump: make(signal, 1), wakeSession: make(signal, 1), busy: map[int64]bool{}, gapEnds: map[int64]int64{}}
+	return &inbox{
+		limit: limit, wakePump: make(signal, 1), wakeSession: make(signal, 1),
+		busy: map[int64]bool{}, gapEnds: map[int64]int64{}, patience: firstPatience,
+	}
 }
 
 // notify wakes the goroutines for which something may have changed. The mutex is held.

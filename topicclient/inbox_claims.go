@@ -122,6 +122,7 @@ func (in *inbox) settle(claims []claim, result batchResult) {
 	defer in.mu.Unlock()
 	for _, c := range claims {
 		c.claimed = 0
+		c.interrupt = nil
 		delete(in.busy, c.partition)
 		switch {
 		case c.lost:

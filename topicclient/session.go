@@ -99,6 +99,7 @@ func (r *Reader) serve(ctx context.Context, session *topicreader.Reader) error {
 		if restart {
 			return nil
 		}
+		wait = min(wait, r.inbox.interruptHanging())
 
 		interval := commitInterval
 		if len(entries) >= chunkMessages {
