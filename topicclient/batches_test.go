@@ -160,6 +160,23 @@ func TestReaderUsesTheDecodersOfItsOptions(t *testing.T) {
 	})
 }
 
+func TestCommitsKeepUpInSpiteOfTheSDKsSynchronousMode(t *testing.T) {
+	t.Parallel()
+	runEvents(t, topicd.Options{Latency: 100 * time.Millisecond}, 1, func(t *testing.T, e events) {
+		e.fill(1, 200, 1)
+		r := e.open(topicclient.ReaderOptions{SDK: []topicoptions.ReaderOption{topicoptions.WithReaderCommitMode(topicoptions.CommitModeSync)}})
+		for m, err := range r.Messages(e.within(time.Minute)) {
+			testcheck.Must(t, err)
+			testcheck.Sleep(time.Millisecond)
+			if m.Offset == 199 {
+				break
+			}
+		}
+		e.close(r)
+		e.wantUnread(topicclient.ReaderOptions{}, " ")
+	})
+}
+
 func TestReadingEndsWithItsCause(t *testing.T) {
 	t.Parallel()
 	runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {

@@ -50,7 +50,8 @@ type ReaderOptions struct {
 	// Logger receives warnings about broken sessions and failing handlers. By default, they are discarded.
 	Logger *slog.Logger
 
-	// SDK has further options for the SDK's reader, such as the decoders of custom codecs.
+	// SDK has further options for the SDK's reader, such as the decoders of custom codecs. A commit mode has no effect,
+	// because the Reader always commits in the background.
 	SDK []topicoptions.ReaderOption
 }
 

@@ -50,7 +50,10 @@ func (r *Reader) startSession() (*topicreader.Reader, error) {
 		topicoptions.WithReaderTrace(r.inbox.trace()),
 		topicoptions.WithReaderTrace(trace.Topic{OnReaderReconnect: logReconnect, OnReaderPartitionReadStopResponse: r.handOver}),
 	}
-	return r.consumer.Driver.Topic().StartReader(r.consumer.Name, topicoptions.ReadTopic(r.topic), append(options, r.sdkOptions...)...)
+	options = append(options, r.sdkOptions...)
+	// With a round trip for each commit, the commits would fall ever further behind the application.
+	options = append(options, topicoptions.WithReaderCommitMode(topicoptions.CommitModeAsync))
+	return r.consumer.Driver.Topic().StartReader(r.consumer.Name, topicoptions.ReadTopic(r.topic), options...)
 }
 
 // run serves one session after the other, until ctx ends or an error cannot be retried.
