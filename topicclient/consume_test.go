@@ -190,6 +190,22 @@ func TestSlowPartitionDoesNotStarveTheOthers(t *testing.T) {
 	})
 }
 
+// The buffer is too small for a batch of every partition, so discarding messages would only add reconnections.
+func TestPartitionsWithLargeBatchesTakeTurnsInOneSession(t *testing.T) {
+	t.Parallel()
+	runEvents(t, topicd.Options{}, 4, func(t *testing.T, e events) {
+		e.fill(4, 200, 4000)
+		var done tally
+		r := e.open(topicclient.ReaderOptions{BufferBytes: 800_000})
+		e.consume(r, topicclient.ConsumeOptions{Handler: slowHandler(&done, 200*time.Millisecond), Batch: topicclient.BatchOptions{MaxMessages: 40}})
+		testcheck.Elapse(160 * time.Second)
+		done.wantEachOnce(t, 800)
+		if got := r.Stats().Reconnects; got != 0 {
+			t.Errorf("got %d reconnects, want none", got)
+		}
+	})
+}
+
 // Discarding messages would gain nothing here, because the other partitions are empty, or have only old messages.
 func TestSlowPartitionBesideIdleOnesIsNotReadAgainAndAgain(t *testing.T) {
 	t.Parallel()

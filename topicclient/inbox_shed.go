@@ -40,7 +40,7 @@ func (in *inbox) shed() (partitions []int64) {
 		}
 		// An idle partition may just have no messages. Only a failure, which can last, is worth finding that out.
 		heldUp := failing && (a.failing() || a.blocked())
-		if worthwhile := (idle && heldUp) || (starved && a.outlasts(share)); !worthwhile {
+		if worthwhile := (idle && heldUp) || (starved && a.claimFits(share) && a.outlasts(share)); !worthwhile {
 			continue
 		}
 		before := len(a.queue)
@@ -64,6 +64,15 @@ func (in *inbox) hasUnread(a *assignment) bool {
 // failing reports whether the partition's handler returns errors, or does not return.
 func (a *assignment) failing() bool {
 	return a.failures > 0 || (a.claimed > 0 && time.Since(a.claimedAt) >= stuckAfter)
+}
+
+// claimFits reports whether the running batch takes at most the given memory. Otherwise, the partition would keep nothing
+// for its next batch, and all partitions would pause for a new session after every batch.
+func (a *assignment) claimFits(memory int64) bool {
+	for _, e := range a.queue[:a.claimed] {
+		memory -= int64(e.size) + fetchedOverhead
+	}
+	return memory >= 0
 }
 
 // outlasts reports whether messages of the given memory take the partition longer than shedAfter, at its recent rate.
