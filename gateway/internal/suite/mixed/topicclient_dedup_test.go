@@ -45,8 +45,8 @@ func TestWriteThatRepeatsASendOfItsGroupIsADuplicate(t *testing.T) {
 	sent := map[string][]string{"a": {"sent"}}
 	// Each step says whether it has received the send.
 	for name, between := range map[string]func(*testing.T, *library) bool{
-		"nothing":  func(*testing.T, *library) bool { return false },
-		"receive":  func(_ *testing.T, l *library) bool {
+		"nothing": func(*testing.T, *library) bool { return false },
+		"receive": func(_ *testing.T, l *library) bool {
 			l.wantByGroup(sent)
 			return true
 		},
