@@ -49,9 +49,13 @@ func originalOf(m *lease.Machine, partition int64, msg lease.Message, key dedup.
 // sendFinder finds the sends that writes repeat. Only the readahead's goroutine uses it.
 type sendFinder struct {
 	pl *partitionLoop
-	// lastSend is the stamp of the last send that was read. The keys of another queue's sends depend on it.
-	lastSend codec.Stamp
+	// others has the latest stamps of the sends to the topic's other queues, on which their keys depend. It is replaced,
+	// never changed.
+	others []codec.Stamp
 }
+
+// maxOtherStamps bounds sendFinder.others. A queue has one stamp between two purges.
+const maxOtherStamps = 8
 
 // suspect is a write whose ID a send may have.
 type suspect struct {
@@ -61,12 +65,13 @@ type suspect struct {
 
 // find returns the sends that the messages of a read response repeat.
 func (f *sendFinder) find(ctx context.Context, messages []ydb.Message) repeatedSends {
-	if !f.pl.spec.FIFO || len(messages) == 0 {
+	if !f.pl.spec.FIFO {
 		return nil
 	}
+	f.noteStamps(messages)
 	isWrite := func(m ydb.Message) bool { return codec.IsLibraryWrite(codec.Record{ProducerID: m.ProducerID}) }
 	if !slices.ContainsFunc(messages, isWrite) {
-		messages = messages[len(messages)-1:] // Only its stamp matters.
+		return nil
 	}
 
 	repeated, suspects := f.compareWithin(messages)
@@ -77,8 +82,8 @@ func (f *sendFinder) find(ctx context.Context, messages []ydb.Message) repeatedS
 	ctx, cancel := context.WithTimeout(ctx, windowWait)
 	defer cancel()
 	earlier := repeatedSends{}
-	lastSend := f.lastSend
-	if f.pl.owner.ask(ctx, func(m *lease.Machine, _ int64) { f.lookUp(m, lastSend, suspects, earlier) }) != nil {
+	others := f.others
+	if f.pl.owner.ask(ctx, func(m *lease.Machine, _ int64) { f.lookUp(m, others, suspects, earlier) }) != nil {
 		return repeated
 	}
 
@@ -90,6 +95,16 @@ func (f *sendFinder) find(ctx context.Context, messages []ydb.Message) repeatedS
 		}
 	}
 	return repeated
+}
+
+func (f *sendFinder) noteStamps(messages []ydb.Message) {
+	var headers headerReader
+	for i := range messages {
+		stamp, stamped := codec.StampOf(headers.record(&messages[i]))
+		if stamped && stamp.Incarnation != f.pl.spec.Incarnation && !slices.Contains(f.others, stamp) {
+			f.others = append([]codec.Stamp{stamp}, f.others[:min(len(f.others), maxOtherStamps-1)]...)
+		}
+	}
 }
 
 // compareWithin finds the writes that repeat a send of the same response, and returns the other writes that have an ID.
@@ -109,7 +124,6 @@ func (f *sendFinder) compareWithin(messages []ydb.Message) (repeated repeatedSen
 		send, wasSent := sends[id]
 		switch {
 		case isStampedSend(r):
-			f.lastSend, _ = codec.StampOf(r)
 			key, _ := rules.deduplicationKey(partition, m.WriteTime, r, id.ID, id.Group)
 			sends[id] = keptSend{key, dedup.Position{Partition: partition, Offset: m.Offset}}
 		case !codec.IsLibraryWrite(r):
@@ -123,13 +137,13 @@ func (f *sendFinder) compareWithin(messages []ydb.Message) (repeated repeatedSen
 }
 
 // lookUp adds to found the loaded sends that have the IDs of the suspects. It runs in the event loop.
-func (f *sendFinder) lookUp(m *lease.Machine, lastSend codec.Stamp, suspects []suspect, found repeatedSends) {
+func (f *sendFinder) lookUp(m *lease.Machine, others []codec.Stamp, suspects []suspect, found repeatedSends) {
 	partition, generation := f.pl.owner.partition, f.pl.rules.generation.known()
 	for _, s := range suspects {
 		id := s.DeduplicationID
 		keys := []dedup.Key{dedup.SendKey(generation, id.ID, id.Group), dedup.SendKey(generation, id.ID, "")}
-		if lastSend != (codec.Stamp{}) && lastSend.Incarnation != f.pl.spec.Incarnation {
-			keys = append(keys, dedup.OtherQueueKey(partition, lastSend.Incarnation, lastSend.Generation, id.ID, id.Group))
+		for _, stamp := range others {
+			keys = append(keys, dedup.OtherQueueKey(partition, stamp.Incarnation, stamp.Generation, id.ID, id.Group))
 		}
 
 		for _, key := range keys {

@@ -114,7 +114,8 @@ func TestEveryReaderOfATopicJudgesTheLibrarysIDsByGroup(t *testing.T) {
 			}
 
 			l.sendWithID("a", "1", "sent")
-			want := map[string][]string{"a": {"sent"}}
+			second.sendWithID("d", "2", "sent to the second queue")
+			want := map[string][]string{"a": {"sent"}, "d": {"sent to the second queue"}}
 			if receivedFirst {
 				wantEverywhere(want)
 				clear(want)
