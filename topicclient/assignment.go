@@ -62,9 +62,11 @@ type fetched struct {
 
 // chunk is the messages of one read from the SDK. They can be committed in one call.
 type chunk struct {
-	batch    *topicreader.Batch
-	arrived  time.Time
-	progress int64 // that of the assignment at the arrival
+	batch       *topicreader.Batch // without its messages
+	count       int
+	firstOffset int64
+	arrived     time.Time
+	progress    int64 // that of the assignment at the arrival
 }
 
 // decoded is the result of [Consumer.Decode].

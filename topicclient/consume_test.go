@@ -4,13 +4,17 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
+	"github.com/ydb-platform/ydb-go-sdk/v3/trace"
 
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicclient"
@@ -126,6 +130,42 @@ func TestFailingHandlerHoldsUpOnlyItsPartition(t *testing.T) {
 		mended.Store(true)
 		testcheck.Elapse(time.Minute)
 		done.wantEachOnce(t, count+2)
+	})
+}
+
+// Each partition keeps its first message, which must not keep the others of the same response alive.
+func TestDiscardedMessagesLeaveTheHeap(t *testing.T) {
+	t.Parallel()
+	runEvents(t, topicd.Options{}, 9, func(t *testing.T, e events) {
+		const buffer, size = 200_000, 10_000
+		e.fill(8, 30, size)
+		bodies := make(chan weak.Pointer[byte], 8*30)
+		watch := topicoptions.WithReaderTrace(trace.Topic{OnReaderReceiveGRPCMessage: func(info trace.TopicReaderReceiveGRPCMessageInfo) {
+			for _, data := range info.Message.GetReadResponse().GetPartitionData() {
+				for _, batch := range data.GetBatches() {
+					for _, m := range batch.GetMessageData() {
+						bodies <- weak.Make(&m.GetData()[0])
+					}
+				}
+			}
+		}})
+		r := e.open(topicclient.ReaderOptions{BufferBytes: buffer, SDK: []topicoptions.ReaderOption{watch}})
+		e.consume(r, topicclient.ConsumeOptions{
+			Batch:   topicclient.BatchOptions{MaxMessages: 1},
+			Handler: func(context.Context, []topicclient.Received) error { return errSinkDown },
+		})
+		testcheck.Elapse(5 * time.Minute)
+
+		runtime.GC()
+		received, alive := len(bodies), 0
+		for range received {
+			if (<-bodies).Value() != nil {
+				alive += size
+			}
+		}
+		if received != cap(bodies) || alive > 2*buffer {
+			t.Errorf("%d messages were received, and %d bytes of them are in memory; want %d, and at most %d", received, alive, cap(bodies), 2*buffer)
+		}
 	})
 }
 

@@ -120,8 +120,12 @@ func (in *inbox) wantsMessages() bool {
 
 // add buffers the messages of a read.
 func (in *inbox) add(batch *topicreader.Batch) {
-	batch.Messages = slices.Clone(batch.Messages) // The SDK's slice would keep all messages of a response in memory.
-	c := &chunk{batch: batch, arrived: time.Now()}
+	messages := batch.Messages
+	if len(messages) == 0 {
+		return
+	}
+	batch.Messages = nil // It would keep finished and discarded messages in memory.
+	c := &chunk{batch: batch, count: len(messages), firstOffset: messages[0].Offset, arrived: time.Now()}
 
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -130,7 +134,7 @@ func (in *inbox) add(batch *topicreader.Batch) {
 		return
 	}
 	c.progress = a.progress
-	sizes := make([]int, len(batch.Messages))
+	sizes := make([]int, len(messages))
 	a.inSDK = a.inSDK[copy(sizes, a.inSDK):]
 
 	// Each request of the server can take the buffer a little beyond its limit. This bounds the sum.
@@ -142,7 +146,7 @@ func (in *inbox) add(batch *topicreader.Batch) {
 	}
 	in.resize(a, func() {
 		a.queue = slices.Grow(a.queue, len(sizes))
-		for i, stored := range batch.Messages {
+		for i, stored := range messages {
 			a.queue = append(a.queue, fetched{stored: stored, size: sizes[i], chunk: c})
 			a.bytes += sizes[i]
 		}

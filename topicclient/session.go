@@ -148,9 +148,9 @@ func sendCommits(session *topicreader.Reader, entries []fetched) error {
 	for len(entries) > 0 {
 		first := entries[0]
 		batch := first.chunk.batch
-		count := len(batch.Messages)
+		count := first.chunk.count
 		var offsets topicreader.CommitRangeGetter = batch
-		if count > len(entries) || first.stored != batch.Messages[0] || entries[count-1].stored != batch.Messages[count-1] {
+		if count > len(entries) || first.stored.Offset != first.chunk.firstOffset || entries[count-1].chunk != first.chunk {
 			offsets = first.stored
 			count = 1
 		}
