@@ -96,12 +96,13 @@ func TestFormSendsWhatItHeldAtTheClick(t *testing.T) {
 	s.call("TagQueue", object{"QueueUrl": "q", "Tags": object{"team": "shop"}})
 	s.sns("CreateTopic", "Name", "events")
 	s.sns("Subscribe", "TopicArn", "arn:aws:sns:us-east-1:000000000000:events", "Protocol", "sqs", "Endpoint", "arn:aws:sqs:us-east-1:000000000000:q")
-	s.fill("q", 500)
+	s.fill("q", 1000)
 	s.call("PurgeQueue", object{"QueueUrl": "q"})
 	s.send("q", "pending")
 
-	// A redrive and a replay run for longer than the test, so that their pages offer Cancel.
-	s.fill("failed", 500)
+	// A redrive and a replay must run, so that their pages offer Cancel. They outlast the suite's timeout, because the
+	// subtests can wait for all other tests.
+	s.fill("failed", 1000)
 	s.call("StartMessageMoveTask", object{
 		"SourceArn": "arn:aws:sqs:us-east-1:000000000000:failed", "DestinationArn": "arn:aws:sqs:us-east-1:000000000000:other", "MaxNumberOfMessagesPerSecond": 1,
 	})
