@@ -122,9 +122,10 @@ func TestList(t *testing.T) {
 	}
 }
 
+// The page describes the embedded topic server, and charts the history of one gateway.
 func TestScaling(t *testing.T) {
 	t.Parallel()
-	s := serve(t, append(storage(t), "--fifo-messages-per-second-per-partition=1")...)
+	s := serveAlone(t, testedBinary(), append(storage(t), "--fifo-messages-per-second-per-partition=1")...)
 	b := s.browse()
 	b.open(200, "/ui/") // The browser starts before the minute in which the queue counts as throttled.
 	b.submit(200, "create", "name", "events", "YdbMinActivePartitions", "4", "YdbMaxActivePartitions", "16")
