@@ -68,6 +68,7 @@ type destination struct {
 func (d *destination) retry(ctx context.Context, messages []Numbered, attempt func(m *Map, isRetry bool) error) error {
 	hasGroups := slices.ContainsFunc(messages, func(n Numbered) bool { return n.Group != "" })
 	failures := 0
+	var refusal error // the last result, if it was a lasting failure to open a session
 	for isRetry := false; ; isRetry = true {
 		m, err := d.pool.mapFor(ctx, d.path, hasGroups)
 		if err == nil {
@@ -76,6 +77,14 @@ func (d *destination) retry(ctx context.Context, messages []Numbered, attempt fu
 		if err == nil {
 			d.readOnly = readOnly{}
 			return nil
+		}
+
+		switch {
+		case isInit(err) && ctx.Err() != nil: // The call has ended while a session was opening, which shows nothing new.
+		case isInit(err) && IsLasting(err):
+			refusal = err
+		default:
+			refusal = nil
 		}
 
 		kind := classify(err)
@@ -111,7 +120,7 @@ func (d *destination) retry(ctx context.Context, messages []Numbered, attempt fu
 		d.pool.backOff(ctx, failures)
 		failures++
 		if ctx.Err() != nil || d.pool.aborted() {
-			return fmt.Errorf("writing to %s: %w: %w", d.path, ErrUnavailable, denied(err))
+			return fmt.Errorf("writing to %s: %w: %w", d.path, ErrUnavailable, denied(cmp.Or(refusal, err)))
 		}
 	}
 }

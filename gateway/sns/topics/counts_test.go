@@ -115,6 +115,29 @@ func TestCountsReachZeroIfNothingWillArrive(t *testing.T) {
 	})
 }
 
+// The server is slow to reject each write session, so a delivery nearly always times out while it is opening the next one.
+func TestCountsStayZeroWhileRejectedSessionIsReopened(t *testing.T) {
+	t.Parallel()
+	for _, status := range []Ydb.StatusIds_StatusCode{Ydb.StatusIds_BAD_REQUEST, Ydb.StatusIds_UNAUTHORIZED} {
+		synctest.Test(t, func(t *testing.T) {
+			s := distantStack(t)
+			subscribeNew(s, "t")
+			defer s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+				if p.Direction == topicd.FromClient && p.Method == "StreamWrite" && p.Path == "/local/t" {
+					return topicd.Fault{Status: status, Delay: 1500 * time.Millisecond}
+				}
+				return topicd.Fault{}
+			})()
+			publishEach(s, "t", "1")
+
+			for range 5 {
+				testcheck.Elapse(failingAfter)
+				wantOnlyDelayed(s, "t", "0")
+			}
+		})
+	}
+}
+
 // onTopicDescribes applies a fault to each request for the offsets of an SNS topic.
 func onTopicDescribes(s *teststack.Stack, fault topicd.Fault) (undo func()) {
 	return s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
