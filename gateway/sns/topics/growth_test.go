@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"runtime"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -64,13 +66,50 @@ func costOfCalls(s *teststack.Stack, count int, meter func() float64, after, pau
 	return costs
 }
 
-// The test counts the allocations of the whole process, so it is not parallel.
-func TestCallOnASubscriptionDoesNotAllocateForTheOthers(t *testing.T) {
+// largeBuffer is the size from which storageBuffers counts an allocation.
+const largeBuffer = 64 << 10
+
+// storageBuffers returns the bytes that Pebble has allocated for large memory tables and in-memory files.
+func storageBuffers() (bytes int64) {
+	runtime.GC() // It brings the profile up to date.
+	count, _ := runtime.MemProfile(nil, true)
+	records := make([]runtime.MemProfileRecord, 2*count)
+	count, _ = runtime.MemProfile(records, true)
+
+	isPebble := func(pc uintptr) bool { return strings.Contains(runtime.FuncForPC(pc).Name(), "/pebble/") }
+	for i := range records[:count] {
+		if r := &records[i]; r.AllocBytes >= r.AllocObjects*largeBuffer && slices.ContainsFunc(r.Stack(), isPebble) {
+			bytes += r.AllocBytes
+		}
+	}
+	return bytes
+}
+
+// allocationMeter returns a function that gives the bytes that the process has allocated. It omits its own, and the
+// storage's buffers. Those grow by megabytes at a time, during whichever call happens to fill them.
+func allocationMeter(t *testing.T) func() float64 {
+	t.Helper()
+	rate := runtime.MemProfileRate
+	t.Cleanup(func() { runtime.MemProfileRate = rate })
+	runtime.MemProfileRate = largeBuffer / 8 // The profile then misses hardly any large buffer.
+
 	allocated := func() float64 {
 		var stats runtime.MemStats
 		runtime.ReadMemStats(&stats)
 		return float64(stats.TotalAlloc)
 	}
+	var own float64
+	return func() float64 {
+		total := allocated()
+		reading := total - own - float64(storageBuffers())
+		own += allocated() - total
+		return reading
+	}
+}
+
+// The test counts the allocations of the whole process, so it is not parallel.
+func TestCallOnASubscriptionDoesNotAllocateForTheOthers(t *testing.T) {
+	allocated := allocationMeter(t)
 	withoutUpkeep := func(o *catalog.Options) { // Its whole cost would count toward the call that it happens to meet.
 		o.SnapshotAfter = math.MaxInt
 		o.RefreshInterval = time.Hour
@@ -82,14 +121,24 @@ func TestCallOnASubscriptionDoesNotAllocateForTheOthers(t *testing.T) {
 			createNumberedQueues(s, count)
 			// After this pause, the deliveries have been adjusted to the call.
 			adjust := func() { testcheck.Elapse(25 * time.Millisecond) }
-			// The subscriptions are tidied twice a minute, which is upkeep too.
-			pastTidying := func() { testcheck.Elapse(time.Until(time.Now().Truncate(time.Minute).Add(65 * time.Second))) }
+			// The subscriptions are tidied twice a minute, counted from the first Subscribe. That is upkeep too.
+			const period = 30 * time.Second
+			var began time.Time
+			pastTidying := func() {
+				if began.IsZero() {
+					began = time.Now()
+					return
+				}
+				testcheck.Elapse(period - time.Since(began)%period + 5*time.Second)
+			}
 			costs[count] = costOfCalls(s, count, allocated, adjust, pastTidying)
 		})
 	}
 
 	for name, bytes := range costs[many] {
-		if ratio := bytes / costs[few][name]; ratio > 12 {
+		ratio := bytes / costs[few][name]
+		t.Logf("%s: ratio %.1f", name, ratio)
+		if ratio > 12 {
 			t.Errorf("%s: %d subscriptions allocate %.1f times as much as %d", name, many, ratio, few)
 		}
 	}
