@@ -232,5 +232,5 @@ func TestTypedAttributesAndEditedSubscription(t *testing.T) {
 	b.click("[data-dialog=edit]")
 	b.submit(200, "edit", "FilterPolicy", "", "deadLetterQueue", "")
 	b.see("[role=status]", "The subscription was saved.")
-	b.see("tbody th", "large raw arn:")
+	b.await(`/large raw (Owner: \w+ )?arn:/.test(` + textOf("tbody th") + `)`) // Only a cluster has owners.
 }
