@@ -14,15 +14,20 @@ import (
 // optionalSearchTime bounds the search of a partition that can be left to the next page.
 const optionalSearchTime = 4 * time.Second
 
-// peekInOrder searches in order of partition and offset, and shrinks the given offset ranges to what is left to search.
+// orderedSearch searches in order of partition and offset.
+type orderedSearch struct {
+	peekShard func(ctx context.Context, shard *Queue, p forward.Peek) (*Page, error)
+}
+
+// run fills a page, and shrinks the given offset ranges to what is left to search.
 // With p.OnePartition, it asks for each partition separately, and for small ones concurrently.
-func (b *Broker) peekInOrder(ctx context.Context, p forward.Peek, spans []span, out *Peeked) error {
+func (o orderedSearch) run(ctx context.Context, p forward.Peek, spans []span, out *Peeked) error {
 	if len(spans) == 0 {
 		return nil
 	}
 	p.Share = max(p.Share, 1)
 	if !p.OnePartition {
-		page, err := b.peekSpan(ctx, p, spans[0])
+		page, err := o.peekSpan(ctx, p, spans[0])
 		if err == nil {
 			out.add(page)
 			skipTo(spans, page.Next)
@@ -33,7 +38,7 @@ func (b *Broker) peekInOrder(ctx context.Context, p forward.Peek, spans []span, 
 	page := &orderedPage{Peeked: out, request: p}
 	for ends := time.Now().Add(fillTime); len(spans) > 0 && !page.isFull() && time.Now().Before(ends); {
 		n := page.fitting(spans)
-		if more, err := b.peekTogether(ctx, page, spans[:n]); !more {
+		if more, err := o.peekTogether(ctx, page, spans[:n]); !more {
 			return err
 		}
 		spans = spans[n:]
@@ -42,14 +47,14 @@ func (b *Broker) peekInOrder(ctx context.Context, p forward.Peek, spans []span, 
 }
 
 // peekSpan searches from the start of a span. If the span is clipped, it leaves out what lies beyond it.
-func (b *Broker) peekSpan(ctx context.Context, p forward.Peek, s span) (*Page, error) {
+func (o orderedSearch) peekSpan(ctx context.Context, p forward.Peek, s span) (*Page, error) {
 	p.Partition, p.Offset = s.Partition, s.From
 	if !s.clipped {
-		return b.peekShard(ctx, s.shard, p)
+		return o.peekShard(ctx, s.shard, p)
 	}
 
 	p.Max = int(min(int64(p.Max), s.End-s.From))
-	page, err := b.peekShard(ctx, s.shard, p)
+	page, err := o.peekShard(ctx, s.shard, p)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +67,7 @@ func (b *Broker) peekSpan(ctx context.Context, p forward.Peek, s span) (*Page, e
 
 // peekTogether searches partitions concurrently, and adds their results to the page in order. It reports whether it has
 // finished them all. The page ends before a later partition that is slow or fails, and the next page begins with that.
-func (b *Broker) peekTogether(ctx context.Context, page *orderedPage, spans []span) (finished bool, err error) {
+func (o orderedSearch) peekTogether(ctx context.Context, page *orderedPage, spans []span) (finished bool, err error) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	optional, cancel := context.WithTimeout(consumer.WithOneDescription(ctx), optionalSearchTime)
@@ -76,13 +81,13 @@ func (b *Broker) peekTogether(ctx context.Context, page *orderedPage, spans []sp
 	for i, s := range spans[1:] {
 		later[i] = make(chan *Page, 1)
 		running.Go(func() {
-			found, _ := b.peekSpan(optional, shared, s) // nil after an error
+			found, _ := o.peekSpan(optional, shared, s) // nil after an error
 			later[i] <- found
 		})
 	}
 
 	// The first partition is not held to a share, because the sizes of the messages may be unknown.
-	first, err := b.peekSpan(ctx, p, spans[0])
+	first, err := o.peekSpan(ctx, p, spans[0])
 	if err != nil || !page.merge(first, &spans[0]) {
 		return false, err
 	}

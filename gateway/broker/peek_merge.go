@@ -65,7 +65,7 @@ func (b *Broker) PeekWithin(ctx context.Context, q *Queue, p forward.Peek, curso
 	} else {
 		// The next partition may have another owner, or other offsets of interest.
 		p.OnePartition = p.OnePartition || len(q.Shards()) > 1 || within != nil
-		err = b.peekInOrder(ctx, p, spans, out)
+		err = orderedSearch{b.peekShard}.run(ctx, p, spans, out)
 	}
 	for _, s := range spans {
 		if s.From >= s.End {
@@ -130,8 +130,8 @@ func clip(spans []span, wanted map[int64]consumer.Span) (clipped []span) {
 
 // Lineage returns all offsets of the given partitions and of their ancestors, for PeekWithin. A message group is ordered
 // only within those.
-func (b *Broker) Lineage(ctx context.Context, q *Queue, partitions []int64) (map[int64]consumer.Span, error) {
-	outlines, err := b.Consumer.Outlines(ctx, q.spec)
+func (q *Queue) Lineage(ctx context.Context, c *consumer.Consumer, partitions []int64) (map[int64]consumer.Span, error) {
+	outlines, err := c.Outlines(ctx, q.spec)
 	if err != nil {
 		return nil, err
 	}

@@ -65,7 +65,7 @@ func (o *Overview) firstInFlight(ctx context.Context, q *broker.Queue, entries [
 		groups[entries[i].Message.Group] = true
 		partitions[i] = entries[i].Message.Partition
 	}
-	lineage, err := o.broker.Lineage(ctx, q, partitions)
+	lineage, err := q.Lineage(ctx, o.broker.Consumer, partitions)
 	if err != nil {
 		return nil, err
 	}
