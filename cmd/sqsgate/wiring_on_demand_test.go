@@ -36,12 +36,12 @@ func TestSettingsReachTheComponentsOfQueuesAndTopics(t *testing.T) {
 		fanOut + ".opts.Budget.writeBytes": 17 << 20,
 		fanOut + ".opts.Clock.Remote":      true,
 
-		subscription + ".Settings.Encodings.custom": "map[10010:brotli]",
-		subscription + ".Settings.Endpoint":         "https://sqs.test",
-		subscription + ".Settings.TopicARN":         topicARN,
-		subscription + ".queues.topicARN":           topicARN,
-		subscription + ".queues.access":             present,
-		subscription + ".clock.Remote":              true,
+		subscription + ".Settings.Encodings.custom":    "map[10010:brotli]",
+		subscription + ".Settings.Endpoint":            "https://sqs.test",
+		subscription + ".Settings.TopicARN":            topicARN,
+		subscription + ".queues.topicARN":              topicARN,
+		subscription + ".queues.denials.s.opts.Access": present,
+		subscription + ".clock.Remote":                 true,
 
 		queue + ".rules.opts.MaxResponseBytes":    9 << 20,
 		queue + ".memory.limit":                   65 << 20,

@@ -95,6 +95,7 @@ func goldenExchanges() []exchange {
 		LagError: "error", Wrote: map[int64]int64{3: 4},
 	}
 	progress := &topics.Progress{Next: map[uint64]map[int64]int64{5: {6: 7}}, Failure: "failure"}
+	saved := &topics.Progress{Next: progress.Next, Failure: "failure", Saved: map[int64]int64{6: 4}}
 	denied := map[uint64]*fanout.Status{5: {Failure: "denied", Temporary: true}}
 	diskFull := map[uint64]*fanout.Status{5: {Failure: "full", Temporary: true, DiskFull: true}}
 	edit := func(action string, target uint64) operation {
@@ -141,6 +142,7 @@ func goldenExchanges() []exchange {
 		{"report", operation{kind: opReport, target: 5}, outcome{report: report}},
 		{"report of progress", operation{kind: opReport}, outcome{report: &topics.Report{Progress: progress}}},
 		{"report on one subscription", operation{kind: opReport, only: 5}, outcome{report: &topics.Report{Progress: progress}}},
+		{"report of saved cursors", operation{kind: opReport, only: 5}, outcome{report: &topics.Report{Progress: saved}}},
 		{"report of a denial", operation{kind: opReport}, outcome{report: &topics.Report{Statuses: denied}}},
 		{"report of a full disk", operation{kind: opReport}, outcome{report: &topics.Report{Statuses: diskFull}}},
 		{"report of owed messages", operation{kind: opReport, target: 5}, outcome{report: &topics.Report{Owed: 6}}},
