@@ -27,11 +27,11 @@ func EncodeWithHeaders(m *Message) (Record, error) {
 	return encodeApart(m, nil, regular, headers)
 }
 
-// EncodeSend is [EncodeWithHeaders] for an SQS send, which has more than ten attributes only in a migration. All attributes
-// that need their data type stay regular ones, as they were at the source.
-func EncodeSend(m *Message) (Record, error) { return encodeSend(m, nil) }
-
-func encodeSend(m *Message, stamp *Stamp) (Record, error) {
+// EncodeSend is [EncodeWithHeaders] for a send to a queue, which has more than ten attributes only in a migration. All
+// attributes that need their data type stay regular ones, as they were at the source. stamp is nil unless the queue is FIFO.
+//
+// It is not for an SNS topic, whose raw deliveries must reject a message that was published with more than ten.
+func EncodeSend(m *Message, stamp *Stamp) (Record, error) {
 	regular, headers := splitAttributes(m.Attributes)
 	return encodeApart(m, stamp, regular, headers)
 }
