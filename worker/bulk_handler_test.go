@@ -320,7 +320,7 @@ func TestNeighborsOfAHiddenCulpritAreHandled(t *testing.T) {
 func TestOnlySomeRedeliveriesAreHandledAlone(t *testing.T) {
 	t.Parallel()
 	for count, batches := range map[int]int{1: 1, 2: 1, 3: 1, 4: 2, 5: 1, 8: 2, 12: 1, 16: 2} {
-		stubCase(t, strconv.Itoa(count), func(t *testing.T, s *stack, c *stub) {
+		stubCase(t, strconv.Itoa(count), func(_ *testing.T, s *stack, c *stub) {
 			c.deliver(count, "a", "b")
 			r := s.run(worker.Options{Client: c, QueueURL: stubURL, BulkHandler: new(bulkCalls).taking(0)})
 			testcheck.Sleep(5 * time.Second)

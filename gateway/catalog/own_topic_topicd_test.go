@@ -365,7 +365,7 @@ func TestUnconfirmedClaimSurvivesChangesThroughItsQueue(t *testing.T) {
 }
 
 func TestConfirmedTopicStaysOursWhenItsSplittingIsPaused(t *testing.T) {
-	inBubble(t, func(t *testing.T, s *server) {
+	inBubble(t, func(_ *testing.T, s *server) {
 		c, _ := s.gateway(nil)
 		q := s.createWith(c, "q", nil)
 		paused := &Ydb_Topic.AlterAutoPartitioningSettings{SetStrategy: new(Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_PAUSED)}
