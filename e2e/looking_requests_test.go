@@ -40,7 +40,7 @@ func tableRows(t *testing.T, glob, pattern string) (rows []string) {
 }
 
 // callReadOnlyActions calls the SQS and SNS actions that get or list something.
-func callReadOnlyActions(t *testing.T, d *Deployment) {
+func callReadOnlyActions(t *testing.T, d *Deployment, unread int) {
 	t.Helper()
 	q := existingQueue(t, d, lookedQueue)
 	topic := createSNSTopic(t, d.SNS(t), "events.fifo", nil)
@@ -59,8 +59,8 @@ func callReadOnlyActions(t *testing.T, d *Deployment) {
 		}
 	}
 
-	if got := q.Counts(); got != [3]string{"1", "0", "0"} {
-		t.Errorf("the counts are %v, want only the message of the last four days", got)
+	if got := q.Counts(); got != [3]string{strconv.Itoa(unread), "0", "0"} {
+		t.Errorf("the counts are %v, want all %d unread messages, because none has expired", got, unread)
 	}
 }
 

@@ -49,7 +49,7 @@ func TestLookingHarmsNoOtherApplication(t *testing.T) {
 			before := describeArchive(t, db)
 
 			d.StartGateway()
-			callReadOnlyActions(t, d)
+			callReadOnlyActions(t, d, lookedMessages-read)
 			getEveryRoute(t, d)
 			u := newImportTerminal(t, d)
 			u.run("sqsgate check --ydb " + d.TopicDSN())

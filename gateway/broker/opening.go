@@ -55,16 +55,26 @@ func (b *Broker) withFirstPeriod(ctx context.Context, q *Queue, op *operation) (
 
 // specForInspection returns the settings with which to count or search a queue's messages.
 //
-// They differ from the stored settings in one case: the queue has never been used, and YDB has denied permission to
-// raise its MessageRetentionPeriod to the configured value. Such a queue expires nothing until the change succeeds, so
-// counts and searches use the configured value.
+// They differ from the stored settings only for a queue that has never been used, and therefore expires nothing yet. If YDB
+// has denied permission to raise its MessageRetentionPeriod to the configured value, they have that value. If nobody has
+// chosen a period, they include messages of any age, so that a queue with an old backlog does not look empty.
 func (b *Broker) specForInspection(ctx context.Context, q *catalog.Queue, spec consumer.Spec) consumer.Spec {
-	if !spec.MayBeForeign || b.opts.DeniedPeriod == nil {
+	if !spec.MayBeForeign {
 		return spec
 	}
 
-	if period := b.opts.DeniedPeriod(q); period > spec.Settings.Retention && b.Catalog.OnlyFound(ctx, q) {
-		spec.Settings.Retention = period
+	if b.opts.DeniedPeriod != nil {
+		if period := b.opts.DeniedPeriod(q); period > spec.Settings.Retention && b.Catalog.OnlyFound(ctx, q) {
+			spec.Settings.Retention = period
+			return spec
+		}
+	}
+
+	if !q.LacksChosenPeriod() || b.IsOpen(q) || b.Catalog.TopicIsYoungerThan(q, spec.Settings.Retention) || b.queues.firstLoadOf(q).allowed.Load() {
+		return spec
+	}
+	if neverLoaded, _ := b.Catalog.CheckNeverLoaded(ctx, q); neverLoaded { // It is false after an error.
+		spec.Settings.Retention = unlimitedRetention
 	}
 	return spec
 }

@@ -22,8 +22,8 @@ func TestFoundQueueKeepsItsHistoryUntilItsFirstPeriod(t *testing.T) {
 		for _, name := range []string{"q", "q@shop"} {
 			u := s.QueueURL(name)
 			s.Call("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"VisibilityTimeout": "60"}})
-			if got := s.QueueAttributes(u)["ApproximateNumberOfMessages"]; got != "1" {
-				t.Errorf("%s counts %v messages of the last four days, want 1", name, got)
+			if got := s.QueueAttributes(u)["ApproximateNumberOfMessages"]; got != "2" {
+				t.Errorf("%s counts %v messages before it has a period, want 2", name, got)
 			}
 			testcheck.Elapse(10 * time.Second)
 			s.WantNeverLoaded(name)
