@@ -17,6 +17,7 @@ func deletionCalls(n roundNames) []roundCall {
 		return nil
 	}}
 	deleteBoth := atOnce("DeleteQueue both", deleteQueueCall(n.jobs), deleteQueueCall(n.sibling))
+	wantNoTopic := act("check the topic", func(r *round) { r.wantSoon(r.unusedConsumers) })
 	leaveBoth := inTurn("leave two queues", deleteTopicCall(n.feed), act("remove the reader", (*round).removeReader))
 
 	return []roundCall{
@@ -28,7 +29,7 @@ func deletionCalls(n roundNames) []roundCall {
 		recreateJobsCall(n),
 		recreateCall(n.sibling, n.createSiblingCall()).variant("sibling and back").needing(shared),
 		inTurn("DeleteQueue dead and back", deleteQueueCall(n.dead), n.createQueueCall(n.dead)),
-		inTurn("DeleteQueue both at once and back", leaveBoth, deleteBoth, createJobsCall(), n.createSiblingCall()).needing(shared),
+		inTurn("DeleteQueue both at once and back", leaveBoth, deleteBoth, wantNoTopic, createJobsCall(), n.createSiblingCall()).needing(shared),
 
 		purgeCall(n.jobs).variant("jobs"),
 		purgeCall(n.dead).variant("dead"),

@@ -2,6 +2,7 @@ package simulation_test
 
 import (
 	"errors"
+	"fmt"
 	"time"
 )
 
@@ -41,11 +42,12 @@ func messageCalls(n roundNames) []roundCall {
 	)
 }
 
-// receiptCall returns a call that receives up to count messages, and settles them. It first sends that many.
+// receiptCall returns a call that receives up to count messages, and settles them. It first sends that many, in
+// groups that no earlier receive holds.
 func receiptCall(name, queue string, count int, settle func(*round, []receipt) error) roundCall {
 	return roundCall{name: name, send: func(r *round) error {
 		if !r.blocked {
-			r.send(queue, r.newBatch("fresh.", count)...)
+			r.send(queue, r.newBatch(fmt.Sprint("fresh", len(r.messages), "."), count)...)
 		}
 
 		receipts, err := r.receive(queue, count, 2*time.Second)

@@ -131,6 +131,12 @@ func publishMeanwhile() roundCall {
 	})
 }
 
+// afterPublication returns a call that begins while the subscriptions are still delivering one new message.
+func (c roundCall) afterPublication() roundCall {
+	publish := act("publish", func(r *round) { r.publish(r.newMessage("published."+roundGroup(0), simKinds[0])) })
+	return inTurn(c.name+" after a publication", publish, c).needing(distant)
+}
+
 func topicCalls(n roundNames) []roundCall {
 	arn := teststack.TopicARNPrefix + n.topic
 	tag := snsCall("TagResource", "ResourceArn", arn, "Tags.member.1.Key", "team", "Tags.member.1.Value", "shop")
@@ -141,6 +147,7 @@ func topicCalls(n roundNames) []roundCall {
 	calls := []roundCall{
 		createTopicCall("mirror"+n.suffix, sns.AttrYdbTopic, n.jobs, api.AttrTopicRetention, "1").variant("on the queue's topic"),
 		deleteTopicCall(n.topic),
+		deleteTopicCall(n.topic).afterPublication(),
 		inTurn("sns:DeleteTopic and back", deleteTopicCall(n.topic), createTopicCall(n.topic), subscribeJobsCall()),
 		inTurn("sns:DeleteTopic feed and back", deleteTopicCall(n.feed), createTopicCall(n.feed, sns.AttrYdbTopic, n.jobs), n.subscribeAuditCall()).needing(shared),
 	}
@@ -219,10 +226,12 @@ func subscriptionCalls(n roundNames) []roundCall {
 	return []roundCall{
 		subscribeCall(n.topic, n.parking, sns.AttrFilterPolicy, policyOf(simKinds[1:]), api.AttrRetention, "60"),
 		unsubscribeCall(n.jobs),
+		unsubscribeCall(n.jobs).afterPublication(),
 		unsubscribeCall(n.archive).variant("archive"),
 		inTurn("sns:Unsubscribe and back", unsubscribeCall(n.jobs), publishMeanwhile(), subscribeJobsCall()),
 
 		refilter(n.jobs),
+		refilter(n.jobs).afterPublication(),
 		refilter(n.archive).variant("of archive"),
 		inTurn(setSubscription+"FilterPolicy changed and removed", refilter(n.jobs), publishMeanwhile(), set(sns.AttrFilterPolicy, "")),
 		atOnce(setSubscription+"FilterPolicy and RawMessageDelivery at once", set(sns.AttrFilterPolicy, policyOf(simKinds[1:])), set(sns.AttrRaw, "false")).needing(rawDelivery),

@@ -208,6 +208,17 @@ func (r *round) noteReceived(q *roundQueue, m *roundMessage, got arrival, hidden
 	return d
 }
 
+// lockedGroups returns a message in flight for each group that a FIFO queue must therefore hold back.
+func (r *round) lockedGroups(q *roundQueue) map[string]*debt {
+	locked := make(map[string]*debt)
+	for _, d := range r.debtsIn(q) {
+		if r.fifo && d.inFlight(q) && !d.optional {
+			locked[d.group] = d
+		}
+	}
+	return locked
+}
+
 // debtFor returns the debt that a delivery pays. A queue can owe a message several times, for example after a replay.
 func (r *round) debtFor(q *roundQueue, m *roundMessage, got arrival) *debt {
 	candidates := r.openDebts(func(d *debt) bool { return d.roundMessage == m && d.heldBy(q) })

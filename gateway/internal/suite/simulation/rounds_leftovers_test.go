@@ -20,14 +20,21 @@ func (r *round) checkLeftovers() {
 		return
 	}
 
-	r.wantSoon(r.uncommitted)
-	r.wantSoon(r.unusedConsumers)
+	r.checkCommits()
 	r.checkSubscriptionEntries()
 
 	r.tearDown()
 	r.wantSoon(r.unusedTopics)
 	if left := r.Catalog.SNS().List("", "", 1); len(left) > 0 {
 		r.T.Errorf("the catalog still has %s", left[0].Name)
+	}
+}
+
+// checkCommits checks that no consumer makes a topic keep messages once the workers have finished.
+func (r *round) checkCommits() {
+	if !r.T.Failed() {
+		r.wantSoon(r.uncommitted)
+		r.wantSoon(r.unusedConsumers)
 	}
 }
 
@@ -113,12 +120,21 @@ func (r *round) tearDown() {
 		r.must(r.createQueueCall(r.jobs + "@last" + r.suffix))
 		r.removeReader()
 	}
+
+	var deletions []roundCall
 	for _, topic := range slices.Sorted(maps.Keys(r.topics)) {
-		r.must(deleteTopicCall(topic))
+		deletions = append(deletions, deleteTopicCall(topic))
 	}
 	for _, q := range r.sortedQueues() {
-		r.must(deleteQueueCall(q.name))
+		deletions = append(deletions, deleteQueueCall(q.name))
 	}
+	if r.has(serialTeardown) {
+		r.must(deletions...)
+		return
+	}
+
+	r.Control.Delay("AlterTopic", len(deletions), roundLatency) // The users of a topic each find the others still there.
+	r.must(atOnce("delete everything", deletions...))
 }
 
 // unusedTopics checks that only the gateways' first topics and those of other applications exist.

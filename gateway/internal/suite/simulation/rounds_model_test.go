@@ -58,6 +58,9 @@ type roundSubscription struct {
 	hadBacklog bool
 	// withheld are the denied publications for which it had no dead-letter queue.
 	withheld []record
+	// undecided are the publications that joined its backlog while its queue did not exist. Their turn may come only when
+	// that queue has a successor.
+	undecided []record
 }
 
 // record is a message on its way to a YDB topic, or in one.
@@ -145,6 +148,11 @@ func (r *round) forward(s *roundSubscription, rec record) {
 	q := r.queues[s.queue]
 	deadLetters := r.queues[s.deadLetters]
 	crowded := !rec.wrapped && len(rec.attributes) >= simCrowd
+	if q == nil && !crowded && s.hadBacklog && r.blocked {
+		rec.optional = true
+		s.undecided = append(s.undecided, rec)
+	}
+
 	switch {
 	case q != nil && !q.denies && !crowded:
 		r.store(q.log, rec)
@@ -204,7 +212,18 @@ func (r *round) addQueue(name string) *roundQueue {
 		if d.origin.name == name && d.origin != q && r.underway(d.record) {
 			d.holders[q] = d.sent
 		}
+		for earlier, since := range d.holders {
+			if earlier.name == name && earlier.throttled && d.source != nil { // The move is retried.
+				d.holders[q] = since
+			}
+		}
 	}
+
+	s := r.subscriptionOf(name)
+	for _, rec := range s.undecided {
+		r.store(q.log, rec)
+	}
+	s.undecided = nil
 	return q
 }
 
@@ -222,8 +241,8 @@ func (r *round) removeQueue(name string) {
 	s := r.subscriptionOf(name)
 	r.divert(s)
 	for _, d := range r.backlog(s) {
-		// If the topic stays, a write that has begun can still deliver the message to it.
-		d.optional = r.queues[s.deadLetters] == nil || r.exists(q.log)
+		// A write that has begun can still deliver the message if the topic stays. It may have done so during a denial.
+		d.optional = r.queues[s.deadLetters] == nil || r.exists(q.log) || q.denies
 	}
 }
 

@@ -28,18 +28,20 @@ const (
 type traits uint
 
 const (
-	shared        traits = 1 << iota // the YDB topic of jobs has other users
-	perGroup                         // jobs deduplicates within each group, if it is a FIFO queue
-	rawDelivery                      // of the subscription of jobs
-	keepsDenied                      // that subscription has a dead-letter queue
-	compressed                       // topicclient compresses
-	signed                           // requests need an access key
-	distant                          // the topic server has a latency
-	twoGateways                      // requests alternate between two gateways
-	restartBefore                    // a gateway restarts before the call, and when the workers have finished
-	restartAfter                     // likewise, but after the call
-	crashing                         // a restart is not graceful
-	repeated                         // the call is made roundRepetitions times
+	shared         traits = 1 << iota // the YDB topic of jobs has other users
+	perGroup                          // jobs deduplicates within each group, if it is a FIFO queue
+	rawDelivery                       // of the subscription of jobs
+	keepsDenied                       // that subscription has a dead-letter queue
+	compressed                        // topicclient compresses
+	signed                            // requests need an access key
+	distant                           // the topic server has a latency
+	twoGateways                       // requests alternate between two gateways
+	restartBefore                     // a gateway restarts before the call, and when the workers have finished
+	restartAfter                      // likewise, but after the call
+	crashing                          // a restart is not graceful
+	repeated                          // the call is made roundRepetitions times
+	splitting                         // the topics of jobs, dead and the SNS topic split while the state is entered
+	serialTeardown                    // the queues and SNS topics are deleted one at a time in the end, instead of all at once
 )
 
 // roundTraits has the name of each trait, and one in how many rounds gets it by chance.
@@ -60,6 +62,8 @@ var roundTraits = []struct {
 	{restartAfter, "restartAfter", 4},
 	{crashing, "crashing", 2},
 	{repeated, "repeated", 24},
+	{splitting, "splitting", 8},
+	{serialTeardown, "serialTeardown", 2},
 }
 
 func (ts traits) has(wanted traits) bool { return ts&wanted == wanted }

@@ -111,6 +111,7 @@ func withoutIDs(batch []*roundMessage) []*roundMessage {
 
 // produce sends, writes and publishes in every way that the state does not block, and waits for the deliveries.
 func (r *round) produce() {
+	r.splitTopics()
 	if !r.blocked {
 		r.sendToEachGroup()
 		r.write(withSharedID(r.newBatch("", 3))...)

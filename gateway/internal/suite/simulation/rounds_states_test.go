@@ -50,8 +50,10 @@ func roundStates() []roundState {
 		{name: "unread", enter: (*round).leaveUnread},
 		{name: "delayed", enter: (*round).delay, obstructs: true},
 		{name: "in flight", enter: (*round).holdInFlight},
-		{name: "split", enter: (*round).split},
-		{name: "sharded", enter: (*round).shard, needs: perGroup},
+		{name: "one message", enter: (*round).leaveOne},
+		{name: "split", enter: (*round).split, needs: splitting},
+		{name: "split in flight", enter: (*round).splitInFlight, needs: splitting},
+		{name: "sharded", enter: (*round).shard, needs: perGroup, excludes: splitting},
 		{name: "shared topic", enter: (*round).share, needs: shared},
 		{name: "moving", enter: (*round).holdMoves, obstructs: true},
 		{name: "dead letters", enter: (*round).holdDeadLetters},
@@ -61,12 +63,13 @@ func roundStates() []roundState {
 		{name: "reused IDs", enter: (*round).reuseIDs},
 		{name: "old", enter: (*round).age},
 		{name: "old dead letters", enter: (*round).ageDeadLetters},
-		{name: "existing backlog", enter: (*round).adoptBacklog, obstructs: true, excludes: shared},
+		{name: "existing backlog", enter: (*round).adoptBacklog, obstructs: true, excludes: shared | splitting},
 		{name: "throttled", enter: (*round).throttle, obstructs: true},
+		{name: "one pending", enter: (*round).throttleOne, obstructs: true},
 		{name: "long throttled", enter: (*round).throttleLong, obstructs: true},
 		{name: "denied", enter: (*round).deny},
 		{name: "denied backlog", enter: (*round).denyBacklog, obstructs: true},
-		{name: "full store", enter: (*round).fill, obstructs: true, server: smallStore},
+		{name: "full store", enter: (*round).fill, obstructs: true, server: smallStore, excludes: splitting},
 	}
 }
 
@@ -104,6 +107,7 @@ func (r *round) createOthers() {
 		r.createQueueCall(r.undelivered), r.createQueueCall(r.parking), r.createQueueCall(r.archive),
 		r.createQueueCall(r.dead, api.AttrRedrivePolicy, teststack.RedrivePolicy(r.parking, roundMaxReceives)),
 		createTopicCall(r.topic), subscribeCall(r.topic, r.archive),
+		subscribeCall(r.topic, r.undelivered, sns.AttrFilterPolicy, policyOf([]string{"never"})),
 	)
 
 	r.jobsAttributes = []string{api.AttrRedrivePolicy, teststack.RedrivePolicy(r.dead, roundMaxReceives)}
@@ -137,7 +141,7 @@ func (r *round) delay() func() {
 	return nil
 }
 
-// holdInFlight has a worker hold messages. It then deletes those of one group, and returns the others.
+// holdInFlight has a worker hold messages.
 func (r *round) holdInFlight() func() {
 	r.create()
 	r.produce()
@@ -146,25 +150,29 @@ func (r *round) holdInFlight() func() {
 		r.T.Fatalf("no message is in flight: %v", err)
 	}
 	r.sendToEachGroup()
+	return func() { r.letGo(held) }
+}
 
-	return func() {
-		for _, got := range held {
-			settle := r.returnMessages
-			if got.group == held[0].group {
-				settle = r.deleteMessages
-			}
-			_ = settle([]receipt{got}) // The call may have ended the receive. The message then comes again, unless it was to be deleted.
+// letGo lets other workers try to overtake the held messages. It then deletes those of one group, and returns the others.
+func (r *round) letGo(held []receipt) {
+	r.workOff(r.jobs)
+	for _, got := range held {
+		settle := r.returnMessages
+		if got.group == held[0].group {
+			settle = r.deleteMessages
 		}
+		_ = settle([]receipt{got}) // The call may have ended the receive. The message then comes again, unless it was to be deleted.
 	}
 }
 
-// split leaves messages of each group in a partition and in its children, in the queue's topic and in the SNS topic.
-func (r *round) split() func() {
+// leaveOne leaves exactly one message in jobs, and one in dead.
+func (r *round) leaveOne() func() {
 	r.create()
-	r.produce()
-	testcheck.Must(r.T, r.Control.Split("/local/"+r.jobs, 0))
-	testcheck.Must(r.T, r.Control.Split(r.CatalogEntry(entry.Topic(r.topic)).Topic, 0))
-	r.produce()
+	r.send(r.jobs, r.newPoison(roundGroup(0)))
+	r.failAll()
+	r.send(r.jobs, r.newMessage(roundGroup(0), simKinds[0]))
+	r.isEmpty(r.jobs) // It checks that the counts show the message.
+	r.isEmpty(r.dead)
 	return nil
 }
 
@@ -207,10 +215,15 @@ func (r *round) holdMoves() func() {
 }
 
 // makeDeadLetters leaves two dead letters of each group, and nothing in jobs.
-func (r *round) makeDeadLetters() (letters []*debt) {
+func (r *round) makeDeadLetters() []*debt {
 	r.create()
 	r.sendPoison()
 	r.sendPoison()
+	return r.failAll()
+}
+
+// failAll makes dead letters of the messages in jobs, which are all poison.
+func (r *round) failAll() (letters []*debt) {
 	letters = r.debtsIn(r.queues[r.jobs])
 	if !r.drain(r.jobs) {
 		r.T.Fatal("the poison messages stay in jobs")
@@ -327,10 +340,27 @@ func (r *round) adoptBacklog() func() {
 func (r *round) throttle() func() {
 	r.create()
 	r.sendToEachGroup()
+	end := r.blockJobs()
+	r.produce()
+	r.produce()
+	return end
+}
+
+// throttleOne keeps exactly one publication of each generation of partitions from reaching jobs.
+func (r *round) throttleOne() func() {
+	r.create()
+	end := r.blockJobs()
+	for more := true; more; more = r.splitTopics() {
+		r.publish(r.newMessage("published."+roundGroup(0), simKinds[0]))
+		testcheck.Sleep(time.Second)
+	}
+	return end
+}
+
+// blockJobs throttles the writes to the YDB topic of jobs, until the result is called.
+func (r *round) blockJobs() func() {
 	unthrottle := r.Control.ThrottleWrites("/local/"+r.jobs, time.Minute)
 	r.blocked = true
-	r.produce()
-	r.produce()
 
 	return func() {
 		unthrottle()

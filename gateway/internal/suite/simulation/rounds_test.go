@@ -55,6 +55,7 @@ func TestRounds(t *testing.T) {
 // roundNames are the queues and SNS topics of a round, which are all of one type. An arrow leads to a dead-letter queue.
 //
 //	topic ─┬─ subscription ──────────────── archive
+//	       ├─ subscription that matches nothing ── undelivered
 //	       └─ subscription ─┐  → undelivered
 //	senders and writers ────┴─ YDB topic ─┬─ jobs → dead → parking
 //	                                      ├─ sibling → rejected
@@ -93,6 +94,8 @@ type round struct {
 	jobsAttributes []string
 	// created separates the arrivals of the first messages, which create deletes, from those of the state.
 	created time.Time
+	// splitsLeft is how many more generations of partitions the state may add.
+	splitsLeft int
 }
 
 func newRound(t *testing.T, p roundPlan, events *testfault.Events) *round {
@@ -102,7 +105,11 @@ func newRound(t *testing.T, p roundPlan, events *testfault.Events) *round {
 }
 
 func (r *round) play() {
+	if r.has(splitting) {
+		r.splitsLeft = roundSplits
+	}
 	end := r.state.enter(r)
+	r.splitsLeft = 0
 	if r.has(restartBefore) {
 		r.restart()
 	}
@@ -132,6 +139,7 @@ func (r *round) play() {
 	r.sendToEachGroup()
 	r.publishEachKind()
 	r.finish()
+	r.checkCommits() // A later message or a restart could hide a commit that is missing.
 	r.wantSendAccepted()
 	if r.has(restartBefore) || r.has(restartAfter) {
 		r.restart()

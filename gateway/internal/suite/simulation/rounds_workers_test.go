@@ -62,8 +62,12 @@ func (r *round) receive(queue string, limit int, visibility time.Duration) (rece
 		"AttributeNames": []string{api.AttrAll}, "MessageAttributeNames": []string{api.AttrAll},
 	})
 
+	locked := r.lockedGroups(q)
 	for _, got := range teststack.MessagesOf(result) {
 		d := r.noteArrival(q, r.arrivalOf(got), hiddenUntil)
+		if earlier := locked[d.group]; earlier != nil {
+			r.T.Errorf("%s has delivered %s while %s was in flight", queue, d.id, earlier.id)
+		}
 		receipts = append(receipts, receipt{d, q, teststack.Text(got["ReceiptHandle"])})
 	}
 	return receipts, err
@@ -163,9 +167,9 @@ func (r *round) fails(d *debt, q *roundQueue) bool {
 	return d.poison && (q.name == r.jobs || q.name == r.sibling) && d.failures < roundMaxReceives
 }
 
-// work receives once, settles the messages, and reports whether there were any. While a message that others follow may fail,
-// it takes them one at a time, so that a failure does not hold up the rest of a batch.
-func (r *round) work(queue string) bool {
+// take receives once. While a message that others follow may fail, it takes them one at a time, so that a failure does not
+// hold up the rest of a batch.
+func (r *round) take(queue string) []receipt {
 	q := r.queues[queue]
 	limit := roundBatch
 	if slices.ContainsFunc(r.debtsIn(q), func(d *debt) bool { return r.fails(d, q) && d.group != roundLoneGroup }) {
@@ -173,9 +177,35 @@ func (r *round) work(queue string) bool {
 	}
 
 	receipts, _ := r.receive(queue, limit, time.Hour) // The ledger shows if a queue keeps failing.
+	return receipts
+}
+
+// takeTogether receives as several workers do, of which none has finished yet. They take all that a FIFO queue offers, so
+// that any message which can overtake another one does so. They take two batches of a standard queue, and return the later
+// one first.
+func (r *round) takeTogether(queue string) (batches [][]receipt) {
+	for len(batches) < 2 || (r.fifo && len(batches) < len(r.debts)) {
+		batch := r.take(queue)
+		if len(batch) == 0 {
+			break
+		}
+		batches = append(batches, batch)
+	}
+
+	if !r.fifo {
+		slices.Reverse(batches)
+	}
+	return batches
+}
+
+// work receives once, and settles the messages.
+func (r *round) work(queue string) { r.handle(r.take(queue)) }
+
+// handle deletes the messages of one receive, and returns those that fail.
+func (r *round) handle(receipts []receipt) {
 	var done, failed []receipt
 	for _, got := range receipts {
-		if r.fails(got.debt, q) {
+		if r.fails(got.debt, got.queue) {
 			got.failures++
 			failed = append(failed, got)
 		} else {
@@ -184,14 +214,17 @@ func (r *round) work(queue string) bool {
 	}
 	testcheck.Must(r.T, r.deleteMessages(done))
 	testcheck.Must(r.T, r.returnMessages(failed))
-	return len(receipts) > 0
 }
 
 // workOff works until a queue has no visible message. A queue that never ends has repeated a message, which the ledger shows.
 func (r *round) workOff(queue string) {
 	for range (roundMaxReceives + 1) * len(r.debts) {
-		if !r.work(queue) {
+		batches := r.takeTogether(queue)
+		if len(batches) == 0 {
 			return
+		}
+		for _, batch := range batches {
+			r.handle(batch)
 		}
 	}
 }
