@@ -45,6 +45,7 @@ func countChecks() []countCheck {
 		{row: "limits.delivery_bytes:", reason: budget + "TestStalledQueuesStayWithinTheDeliveryBudget"},
 		{row: "Filter policy:", subtest: "filter_policy", run: countFilterPolicy},
 		{row: "Replaced filters and formats", reason: "it needs a stalled delivery: TestChangeIsRefusedWhileTooManySettingsAreInUse"},
+		{row: "Past denials", reason: "it needs a stalled delivery: TestBacklogOutlastsManyDenials"},
 		{row: "Tags:", subtest: "tags", run: countTags},
 
 		{row: "request_timeout:", reason: "a timeout: TestDeadlinesAreSharedAndKept, TestOutage"},
