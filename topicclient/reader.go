@@ -21,14 +21,20 @@ var errReaderClosed = errors.New("the reader is closed")
 // When another Reader of the consumer needs a partition, this one hands it over as soon as the application has finished
 // the partition's current batch, and the server has stored the commit.
 type Reader struct {
-	consumer   Consumer
-	topic      string    // absolute
-	startAt    time.Time // earlier messages are committed, but not delivered
-	sdkOptions []topicoptions.ReaderOption
-	log        *slog.Logger
+	consumer Consumer
+	topic    string    // absolute
+	startAt  time.Time // earlier messages are committed, but not delivered
+	log      *slog.Logger
 
 	inbox    *inbox
 	counters readerCounters
+
+	*sessionLoop // The pointer keeps Reader comparable, which is part of its API.
+}
+
+// sessionLoop controls the goroutine that opens a Reader's read sessions.
+type sessionLoop struct {
+	sdkOptions []topicoptions.ReaderOption
 
 	stop    func()
 	stopped chan struct{} // closed when run has returned
@@ -42,12 +48,11 @@ func OpenReader(ctx context.Context, opts ReaderOptions) (*Reader, error) {
 		return nil, fmt.Errorf("topicclient: %w", err)
 	}
 	r := &Reader{
-		consumer:   Consumer{Driver: opts.Driver, Name: opts.Consumer, Added: opts.Added},
-		topic:      absolute(opts.Driver, opts.Topic),
-		sdkOptions: slices.Clone(opts.SDK),
-		log:        opts.Logger,
-		inbox:      newInbox(opts.BufferBytes),
-		stopped:    make(chan struct{}),
+		consumer:    Consumer{Driver: opts.Driver, Name: opts.Consumer, Added: opts.Added},
+		topic:       absolute(opts.Driver, opts.Topic),
+		log:         opts.Logger,
+		inbox:       newInbox(opts.BufferBytes),
+		sessionLoop: &sessionLoop{sdkOptions: slices.Clone(opts.SDK), stopped: make(chan struct{})},
 	}
 	if err := r.open(ctx, &opts); err != nil {
 		return nil, fmt.Errorf("topicclient: opening %s: %w", r.topic, withContextError(ctx, err))
