@@ -1,6 +1,7 @@
 package catalog_test
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -40,7 +41,7 @@ func (s *server) whileHeld(matches func(topicd.Passing) bool, request func() err
 	var err error
 	var running sync.WaitGroup
 	running.Go(func() { err = request() })
-	testcheck.Eventually(s.t, heldFor, "a message is held", held.Load)
+	testcheck.Eventually(s.t, 2*heldFor, "a message is held", held.Load)
 
 	meanwhile()
 	running.Wait()
@@ -147,4 +148,111 @@ func TestSNSTopicDoesNotJoinASourceThatWasReplacedDuringItsCreation(t *testing.T
 		}
 		s.wantConsumers(source, 0)
 	})
+}
+
+// A gateway that stalls in a creation must not add a consumer for good after another one has completed and deleted the entry.
+func TestCreationThatADeletionOvertakesLeavesNoConsumer(t *testing.T) {
+	const topic = "/local/q"
+	isAlter := func(p topicd.Passing) bool { return p.Method == "AlterTopic" && p.Path == topic }
+
+	for _, name := range []string{"q@late", snsentry.Topic("late")} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, s *server) {
+				stalled, _ := s.gateway(nil)
+				other, _ := s.gateway(nil)
+				s.createWith(other, "q", nil)
+
+				err := s.whileHeld(isAlter, func() error { return createEntry(s.ctx(), stalled, name, "q") }, func() {
+					testcheck.Must(t, createEntry(s.ctx(), other, name, "q"))
+					testcheck.Must(t, deleteEntry(s.ctx(), other, name))
+				})
+
+				if !errors.Is(err, catalog.ErrNotFound) {
+					t.Errorf("got %v, want ErrNotFound", err)
+				}
+				s.wantConsumers(topic, 1)
+			})
+		})
+	}
+}
+
+// The late consumer keeps the topic when the last queue is deleted, so the topic must go with that consumer.
+func TestOwnTopicGoesWithALateConsumer(t *testing.T) {
+	isAlter := func(p topicd.Passing) bool { return p.Method == "AlterTopic" && p.Path == "/local/q" }
+
+	for _, name := range []string{"q@late", snsentry.Topic("late")} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, s *server) {
+				stalled, _ := s.gateway(nil)
+				other, _ := s.gateway(nil)
+				q := s.createWith(other, "q", nil)
+
+				// The next record after the late AlterTopic call is the one that would complete the creation.
+				var deleted atomic.Bool
+				create := func() error {
+					return s.whileHeld(isAlter, func() error { return createEntry(s.ctx(), stalled, name, "q") }, func() {
+						testcheck.Must(t, createEntry(s.ctx(), other, name, "q"))
+						testcheck.Must(t, deleteEntry(s.ctx(), other, name))
+						deleted.Store(true)
+					})
+				}
+				isBind := func(p topicd.Passing) bool { return deleted.Load() && isRecord(p) }
+				err := s.whileHeld(isBind, create, func() { testcheck.Must(t, deleteEntry(s.ctx(), other, "q")) })
+
+				if !errors.Is(err, catalog.ErrNotFound) {
+					t.Errorf("got %v, want ErrNotFound", err)
+				}
+				if s.describe(q.Topic) != nil {
+					t.Errorf("%s has outlived its users", q.Topic)
+				}
+			})
+		})
+	}
+}
+
+// A gateway can stop at any time, so it must not add a consumer that it would have to remove again.
+func TestResumedCreationOfADeletedEntryAddsNoConsumer(t *testing.T) {
+	const topic = "/local/q"
+	name := snsentry.Topic("late")
+
+	inBubble(t, func(t *testing.T, s *server) {
+		stalled, _ := s.gateway(nil)
+		other, _ := s.gateway(nil)
+		s.createWith(other, "q", nil)
+
+		isResumed := func(p topicd.Passing) bool {
+			return p.Method == "DescribeTopic" && p.Path == topic && len(stalled.Sharing("q")) > 1
+		}
+		var altered atomic.Bool
+		err := s.whileHeld(isResumed, func() error { return createEntry(s.ctx(), stalled, name, "q") }, func() {
+			testcheck.Must(t, createEntry(s.ctx(), other, name, "q"))
+			testcheck.Must(t, deleteEntry(s.ctx(), other, name))
+			t.Cleanup(s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+				altered.CompareAndSwap(false, p.Method == "AlterTopic")
+				return f
+			}))
+		})
+
+		if !errors.Is(err, catalog.ErrNotFound) || altered.Load() {
+			t.Errorf("got %v, and the topic was altered: %v; want ErrNotFound and no change", err, altered.Load())
+		}
+	})
+}
+
+// createEntry creates a queue, or an SNS topic on the topic of the queue source.
+func createEntry(ctx context.Context, c *catalog.Catalog, name, source string) (err error) {
+	if snsentry.Is(name) {
+		_, _, err = c.SNS().Create(ctx, catalog.CreateRequest{Name: name}, source)
+	} else {
+		_, _, err = c.Create(ctx, catalog.CreateRequest{Name: name})
+	}
+	return err
+}
+
+func deleteEntry(ctx context.Context, c *catalog.Catalog, name string) (err error) {
+	if snsentry.Is(name) {
+		return c.SNS().Delete(ctx, name)
+	}
+	_, err = c.Delete(ctx, name)
+	return err
 }

@@ -195,12 +195,8 @@ func (c *simContest) create(ctx context.Context, at *catalog.Catalog, name strin
 }
 
 func (c *simContest) deleteAndAwait(name string) {
-	c.repeat("delete", name, func(ctx context.Context, at *catalog.Catalog, name string) (err error) {
-		if snsentry.Is(name) {
-			err = at.SNS().Delete(ctx, name)
-		} else {
-			_, err = at.Delete(ctx, name)
-		}
+	c.repeat("delete", name, func(ctx context.Context, at *catalog.Catalog, name string) error {
+		err := deleteEntry(ctx, at, name)
 		if errors.Is(err, catalog.ErrNotFound) {
 			return nil
 		}
