@@ -31,7 +31,7 @@ type filling struct {
 	expected    load        // of each future message: the highest in the last response
 	lastArrival time.Time   // of a response with messages
 	flushed     time.Time   // Messages that were received until then are due.
-	lastCall    bool        // The shutdown is running out of time, so all messages are due, and none stays alone.
+	lastCall    bool        // The shutdown is running out of time, so all messages are due, and wait for no handler.
 	timer       *time.Timer // starts the batch when it is due; nil if none is filling
 }
 
@@ -43,15 +43,13 @@ func (w *Worker) bulkLimit() load {
 	return load{w.opts.BulkSize, w.opts.BulkBytes}
 }
 
-// loadLocked returns how much of a batch d takes up, which is at most the whole.
-func (w *Worker) loadLocked(d *delivery, limit load) load {
-	if w.staysAloneLocked(d) {
+// load returns how much of a batch d takes up, which is at most the whole.
+func (d *delivery) load(limit load) load {
+	if d.alone {
 		return limit
 	}
 	return load{1, min(d.bytes, limit.bytes)}
 }
-
-func (w *Worker) staysAloneLocked(d *delivery) bool { return d.alone && !w.filling.lastCall }
 
 // needsOwnCallLocked reports whether the received message d must be kept from its neighbors, one of which may fail every batch.
 func (w *Worker) needsOwnCallLocked(d *delivery) bool {
@@ -73,7 +71,7 @@ func (w *Worker) noteBulkArrivalLocked(list []*delivery) {
 		d.bytes = d.message.size()
 		d.alone = w.needsOwnCallLocked(d)
 
-		l := w.loadLocked(d, limit)
+		l := d.load(limit)
 		expected = load{max(expected.messages, l.messages), max(expected.bytes, l.bytes)}
 	}
 
@@ -87,7 +85,7 @@ func (w *Worker) bulkRoomLocked() int {
 	var waiting load
 	for _, head := range w.ready {
 		for _, d := range w.runLocked(head) {
-			waiting = waiting.plus(w.loadLocked(d, limit))
+			waiting = waiting.plus(d.load(limit))
 		}
 	}
 
@@ -99,7 +97,7 @@ func (w *Worker) bulkRoomLocked() int {
 
 // takeBulkLocked removes the next batch from the ready messages. If that is still filling, it sets the timer and returns nil.
 func (w *Worker) takeBulkLocked(ctx context.Context) []run {
-	if at := slices.IndexFunc(w.ready, w.staysAloneLocked); at >= 0 {
+	if at := slices.IndexFunc(w.ready, func(d *delivery) bool { return d.alone }); at >= 0 {
 		alone := w.ready[at]
 		w.ready = slices.Delete(w.ready, at, at+1)
 		return []run{{alone}}
@@ -128,7 +126,7 @@ func (w *Worker) measureBatchLocked(q *queueState) (heads, messages int, full bo
 	var batch load
 	for _, head := range w.ready {
 		for _, d := range w.bulkRunLocked(q, head) {
-			larger := batch.plus(w.loadLocked(d, limit))
+			larger := batch.plus(d.load(limit))
 			if larger.exceeds(limit) {
 				return heads, batch.messages, true
 			}
@@ -197,7 +195,7 @@ func (w *Worker) flush(ctx context.Context) {
 	w.startAfter(ctx, func() { w.filling.flushed = time.Now() })
 }
 
-// makeLastCall lets all messages share batches. One on its last receive is safer there than back in the queue.
+// makeLastCall stops the messages that the Worker holds from waiting for running handlers. See mayStartLocked.
 func (w *Worker) makeLastCall(ctx context.Context) {
 	w.startAfter(ctx, func() { w.filling.lastCall = true })
 }

@@ -374,19 +374,3 @@ func TestStopInABacklogShowsEveryReceivedMessageToABulkHandler(t *testing.T) {
 		})
 	}
 }
-
-// Calls of their own would take until second 60, and returning the messages would dead-letter them.
-func TestLastAttemptsShareABatchLateInAStop(t *testing.T) {
-	stubCase(t, "one handler", func(t *testing.T, s *stack, c *stub) {
-		c.onAttributes = fixedAttributes(redrive("dead", 2))
-		c.deliver(2, strings.Split("abcdefghij", "")...)
-		var calls bulkCalls
-		r := s.run(worker.Options{Client: c, QueueURL: stubURL, Concurrency: 1, BulkHandler: calls.taking(6 * time.Second)})
-		testcheck.Sleep(time.Second)
-
-		testcheck.Must(t, r.end())
-
-		calls.expectSizes(t, 1, 1, 1, 7)
-		r.expectMetric("given_back_total", 0)
-	})
-}

@@ -135,6 +135,7 @@ func (w *Worker) refresh(ctx context.Context) error {
 				q.maxReceives = w.opts.MaxAttempts
 			}
 			w.state.Store(&q)
+			w.returnIfAllStuck(ctx) // The redrive policy may be gone.
 		case ctx.Err() != nil:
 			return nil
 		case queueGone(err):
