@@ -14,9 +14,16 @@ import (
 // maxJSONDepth is how many levels of JSON are decoded. JSON inside an SNS notification is the second level.
 const maxJSONDepth = 3
 
+// The first characters of JSON that is decoded. A text in quotes is JSON only as a whole body, because within a string
+// it is more likely a quoted path.
+const (
+	bodyStarts   = `{["`
+	nestedStarts = `{[`
+)
+
 // Find reports whether text contains match. In JSON, it searches what the strings mean, so it finds a match that is
-// written with escapes, and does not find 00e9 in \u00e9. A string is decoded again only if it holds a JSON object or array.
-// A match with a backslash is also compared with the escapes as they are written.
+// written with escapes, and does not find 00e9 in \u00e9. A string is decoded again only if it holds a JSON object or array,
+// or is the Message of an SNS notification and holds any JSON. A match with a backslash is also compared with the escapes as they are written.
 //
 // decoded is the form of text that contains the match, or else text itself. The text may be truncated.
 func Find(text, match []byte) (decoded []byte, found bool) {
@@ -39,7 +46,7 @@ func ReadableJSON(text []byte) []byte { return decodeStrings(text, maxJSONDepth,
 
 // decodeStrings decodes the given number of levels of JSON. If keepSyntax is set, the result remains JSON.
 func decodeStrings(text []byte, depth int, keepSyntax bool) []byte {
-	if depth == 0 || !isEscapedJSON(text, `{["`, true) {
+	if depth == 0 || !isEscapedJSON(text, bodyStarts, true) {
 		return text
 	}
 	return appendDecoded(make([]byte, 0, len(text)), text, depth, keepSyntax)
@@ -47,6 +54,7 @@ func decodeStrings(text []byte, depth int, keepSyntax bool) []byte {
 
 // appendDecoded is decodeStrings for a text that is known to be JSON.
 func appendDecoded(out, text []byte, depth int, keepSyntax bool) []byte {
+	starts := nestedStarts
 	for {
 		start := bytes.IndexByte(text, '"') + 1
 		if start == 0 {
@@ -58,7 +66,7 @@ func appendDecoded(out, text []byte, depth int, keepSyntax bool) []byte {
 		out = append(out, text[:start]...)
 
 		meant := unescape(written, func(rune) bool { return true })
-		nested := depth > 1 && isEscapedJSON(meant, "{[", truncated)
+		nested := depth > 1 && isEscapedJSON(meant, starts, truncated)
 		switch {
 		case nested && keepSyntax:
 			quoted, _ := jsontext.AppendQuote(nil, appendDecoded(nil, meant, depth-1, true)) // It replaces invalid UTF-8.
@@ -76,6 +84,11 @@ func appendDecoded(out, text []byte, depth int, keepSyntax bool) []byte {
 		}
 		out = append(out, '"')
 		text = text[end+1:]
+
+		starts = nestedStarts
+		if string(written) == "Message" && bytes.HasPrefix(bytes.TrimLeft(text, " "), []byte(":")) {
+			starts = bodyStarts
+		}
 	}
 }
 

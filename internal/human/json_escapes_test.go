@@ -20,6 +20,9 @@ func TestFindDecodesTheEscapesOfJSON(t *testing.T) {
 		{`["[\"\\u00e9`, "é", `["["é`},
 		{`["[\"[\\\"\\\\u00e9\\\"]\"]"]`, "é", `["["["é"]"]"]`},
 		{`{"Message":"[\"\\u00e9\"]"}`, `"\u00e9"`, `{"Message":"["\u00e9"]"}`},
+		{`{"Message" : "\"\\u00e9\""}`, "é", `{"Message" : ""é""}`},
+		{`["Message","\"\\u00e9\""]`, "é", ""},
+		{`{"Message":1,"dir":"\"\\u00e9\""}`, "é", ""},
 
 		// Python writes these numbers by default.
 		{`[NaN,"\u00e9",-Infinity]`, "é", `[NaN,"é",-Infinity]`},
