@@ -178,7 +178,7 @@ func TestReachOfKeys(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		key.AccessKeyID, key.Secret = "AKIA", "s"
-		c := Config{Gateway: Gateway{Auth: Auth{Keys: Keys{key}}}}
+		c := Config{Auth: Auth{Keys: Keys{key}}}
 		if err := c.WriteYAML(&out, c); err != nil {
 			t.Fatal(err)
 		}

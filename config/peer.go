@@ -36,7 +36,7 @@ func (g Gateway) ClusterMode() bool { return g.Peer.Listen != "" }
 // Secrets returns the secrets of a resolved configuration, the current one first.
 func (p Peer) Secrets() [][]byte {
 	var list [][]byte
-	for _, s := range strings.Split(string(p.Secret), "\n") {
+	for s := range strings.SplitSeq(string(p.Secret), "\n") {
 		s = strings.TrimRight(s, "\r")
 		if s != "" {
 			list = append(list, []byte(s))

@@ -84,26 +84,24 @@ func TestWriteQuotaDefault(t *testing.T) {
 
 func TestDefaults(t *testing.T) {
 	want := Config{
-		Process: Process{LogLevel: "info", LogFormat: "text"},
-		Topicd: Topicd{TopicListen: "127.0.0.1:2136", DataDir: "./sqsgate-data", Database: "/local", Topics: Topics{
+		LogLevel: "info", LogFormat: "text",
+		TopicListen: "127.0.0.1:2136", DataDir: "./sqsgate-data", Database: "/local", Topics: Topics{
 			StateRoot: "sqsgate", Limits: TopicLimits{StreamsPerConnection: 10_000, Sessions: 20_000, Paths: 100_000, Partitions: 100_000, RequestBytes: 512 << 20},
-		}},
-		Gateway: Gateway{
-			Listen: "127.0.0.1:9324", AdminListen: "127.0.0.1:9325",
-			Region: "us-east-1", Account: "000000000000",
-			StateRoot: "sqsgate", Consumer: "ydb-sqs-consumer", KeepExistingTopics: true,
-			TopicRetention: time.Hour, RequestTimeout: 10 * time.Second, RefreshInterval: 10 * time.Second, StopDelay: new(time.Second), QueueIdle: 10 * time.Minute,
-			Receive: Receive{MaxResponseBytes: 16 << 20, Oversize: "dead_letter", MetadataAttributes: true},
-			FIFO:    FIFO{MessagesPerSecondPerPartition: 1000, ThrottleWait: 200 * time.Millisecond},
-			Limits: Limits{
-				Queues: 20_000, PartitionsPerQueue: 100, Partitions: 40_000, NameDepth: 8,
-				DelayedMessages: 5_000_000, DeliveryBytes: 256 << 20, Requests: 20_000, RequestBytes: 256 << 20, ResponseBytes: 256 << 20, HeaderBytes: 64 << 10,
-			},
-			Metrics: Metrics{MaxQueues: 1000},
-			OTLP:    OTLP{SampleRatio: 1},
-			Auth:    Auth{Mode: "none", Policies: "off"},
-			Peer:    Peer{SessionTimeout: 2500 * time.Millisecond},
 		},
+		Listen: "127.0.0.1:9324", AdminListen: "127.0.0.1:9325",
+		Region: "us-east-1", Account: "000000000000",
+		StateRoot: "sqsgate", Consumer: "ydb-sqs-consumer", KeepExistingTopics: true,
+		TopicRetention: time.Hour, RequestTimeout: 10 * time.Second, RefreshInterval: 10 * time.Second, StopDelay: new(time.Second), QueueIdle: 10 * time.Minute,
+		Receive: Receive{MaxResponseBytes: 16 << 20, Oversize: "dead_letter", MetadataAttributes: true},
+		FIFO:    FIFO{MessagesPerSecondPerPartition: 1000, ThrottleWait: 200 * time.Millisecond},
+		Limits: Limits{
+			Queues: 20_000, PartitionsPerQueue: 100, Partitions: 40_000, NameDepth: 8,
+			DelayedMessages: 5_000_000, DeliveryBytes: 256 << 20, Requests: 20_000, RequestBytes: 256 << 20, ResponseBytes: 256 << 20, HeaderBytes: 64 << 10,
+		},
+		Metrics: Metrics{MaxQueues: 1000},
+		OTLP:    OTLP{SampleRatio: 1},
+		Auth:    Auth{Mode: "none", Policies: "off"},
+		Peer:    Peer{SessionTimeout: 2500 * time.Millisecond},
 	}
 	if diff := cmp.Diff(want, defaults(t)); diff != "" {
 		t.Errorf("defaults (-want +got):\n%s", diff)

@@ -123,8 +123,8 @@ func TestResolvedRejects(t *testing.T) {
 			c := defaults(t)
 			test.change(&c)
 			_, err := c.Resolved()
-			var bad *Error
-			if !errors.As(err, &bad) {
+			bad, ok := errors.AsType[*Error](err)
+			if !ok {
 				t.Fatalf("got %v, want an *Error", err)
 			}
 			if bad.Key != test.key {
@@ -159,7 +159,7 @@ func TestResolvedOnACluster(t *testing.T) {
 }
 
 func TestResolvedTopicdLooksAtItsPartsAlone(t *testing.T) {
-	c := Config{Topicd: Topicd{TopicListen: ":0", DataDir: "d"}}
+	c := Config{TopicListen: ":0", DataDir: "d"}
 	c, err := c.ResolvedTopicd()
 	if err != nil || c.Database != "/local" {
 		t.Errorf("database %q, error %v", c.Database, err)

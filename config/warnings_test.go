@@ -72,7 +72,7 @@ func TestWarningsNameWhatHasNoEffect(t *testing.T) {
 			}
 		})
 	}
-	topicd, err := Config{Topicd: Topicd{TopicListen: ":0", DataDir: "d"}}.ResolvedTopicd()
+	topicd, err := Config{TopicListen: ":0", DataDir: "d"}.ResolvedTopicd()
 	if warnings := topicd.Warnings(); err != nil || len(warnings) > 0 {
 		t.Errorf("of topicd: %v, %v", warnings, err)
 	}

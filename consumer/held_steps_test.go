@@ -147,7 +147,7 @@ func TestOpeningPartitionWaitsForItsLeaseAndGetsNewSettings(t *testing.T) {
 		s.write(0, plain("m")...)
 		s.hide(s.standard(), s.want(s.standard(), "m")["m"], 0)
 
-		home := &lapsingHome{soleHome: soleHome{coordinated: true}}
+		home := &lapsingHome{coordinated: true}
 		s.options.Home = home
 		s.moving(t)
 		stopWatching := s.control.Intercept(func(p topicd.Passing) topicd.Fault {

@@ -66,5 +66,5 @@ func eachKept(partition int64, m *lease.Machine, visit func(dedup.Entry)) {
 }
 
 func entryOf(key dedup.Key, partition, offset, at int64) dedup.Entry {
-	return dedup.Entry{Key: key, Position: dedup.Position{Partition: partition, Offset: offset}, Time: at}
+	return dedup.Entry{Key: key, Partition: partition, Offset: offset, Time: at}
 }

@@ -110,8 +110,7 @@ func (w *relayWriter) Write(ctx context.Context, topic string, records []relay.O
 	}
 	w.tried = w.m.begun
 	// A missing permission may be granted later, so only a rejection because of the record or the topic's settings is final.
-	var no *partition.RejectedError
-	if errors.As(err, &no) && (ydb.SettingsRejected(no.Err) || errors.Is(no.Err, partition.ErrRejected)) {
+	if no, ok := errors.AsType[*partition.RejectedError](err); ok && (ydb.SettingsRejected(no.Err) || errors.Is(no.Err, partition.ErrRejected)) {
 		return slices.IndexFunc(list, func(n partition.Numbered) bool { return n.Number == no.Number }), &relay.RejectedError{Reason: no.Err}
 	}
 	return 0, err

@@ -43,7 +43,7 @@ func (c *Consumer) Rank(ctx context.Context, spec Spec, r PeekRequest, countOnly
 
 	if countOnly {
 		for _, b := range k.take(r.Max) {
-			k.found = append(k.found, Peeked{Position: b.Position, Status: lease.Status{Receives: b.receives}})
+			k.found = append(k.found, Peeked{Position: b.Position, Receives: b.receives})
 		}
 	}
 

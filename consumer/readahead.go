@@ -78,9 +78,9 @@ func (f *readahead) run(ctx context.Context) {
 			attempt = 0
 			line.Reset()
 		}
-		var ended *ydb.PartitionEndedError
+		ended, hasEnded := errors.AsType[*ydb.PartitionEndedError](err)
 		switch {
-		case errors.As(err, &ended):
+		case hasEnded:
 			// The partition has split and has no more messages. Its children are read by their own owners.
 			f.log.Info("partition has ended", slog.Any("children", ended.Children))
 			f.post(partitionEnded{})

@@ -19,8 +19,8 @@ import (
 
 // as reports whether an error has one of the newer SDK's types.
 func as[E error](err error) bool {
-	var e E
-	return errors.As(err, &e)
+	_, ok := errors.AsType[E](err)
+	return ok
 }
 
 // TestTypedErrors: every error of the model that can happen here arrives as the
@@ -102,15 +102,14 @@ func TestTypedErrors(t *testing.T) {
 		}
 		for _, test := range tests {
 			err := test.call(t.Context())
-			var api smithy.APIError
-			if !errors.As(err, &api) || !test.is(err) || api.ErrorCode() != test.code || api.ErrorMessage() == "" {
+			if api, ok := errors.AsType[smithy.APIError](err); !ok || !test.is(err) || api.ErrorCode() != test.code || api.ErrorMessage() == "" {
 				t.Errorf("%T %v, want %s and a type of its own", err, err, test.code)
 			}
 		}
 		// The older SDK has only codes and statuses.
 		_, err := v1.GetQueueUrlWithContext(t.Context(), &v1sqs.GetQueueUrlInput{QueueName: aws.String("absent")})
-		var failed awserr.RequestFailure
-		if !errors.As(err, &failed) || failed.Code() != v1sqs.ErrCodeQueueDoesNotExist || failed.StatusCode() != 400 || failed.RequestID() == "" {
+		failed, ok := errors.AsType[awserr.RequestFailure](err)
+		if !ok || failed.Code() != v1sqs.ErrCodeQueueDoesNotExist || failed.StatusCode() != 400 || failed.RequestID() == "" {
 			t.Errorf("through the older SDK: %v", err)
 		}
 		_, err = v1.PurgeQueueWithContext(t.Context(), &v1sqs.PurgeQueueInput{QueueUrl: q.URL})

@@ -68,7 +68,7 @@ func (e *exclusive) noteWrite(n *lane, highest, floor int64) {
 		e.writes = make(map[laneID]*ownWrite)
 	}
 	// The search covers all numbers and all times, so that only the offset bounds it.
-	e.writes[n.laneID] = &ownWrite{highest: highest, search: search{mark: n.mark, floor: floor, number: 1}}
+	e.writes[n.laneID] = &ownWrite{highest: highest, mark: n.mark, floor: floor, number: 1}
 }
 
 // searchAncestor returns the highest sequence number of a lane whose partition is inactive in m, as far as the messages

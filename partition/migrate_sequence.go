@@ -28,9 +28,9 @@ type Sequence struct {
 // not be in use elsewhere, because a new session ends the previous one.
 func (p *Pool) Sequence(path, producer string) *Sequence {
 	return &Sequence{
-		destination: destination{pool: p, path: path, producer: producer},
-		lanes:       make(map[int64]*lane),
-		ancestors:   make(map[int64]*search),
+		pool: p, path: path, producer: producer,
+		lanes:     make(map[int64]*lane),
+		ancestors: make(map[int64]*search),
 	}
 }
 
@@ -120,7 +120,7 @@ func (s *Sequence) writePart(ctx context.Context, m *Map, id int64, messages []N
 	}
 	n := s.lanes[id]
 	if n == nil {
-		n = &lane{laneID: laneID{partition: id}}
+		n = &lane{partition: id}
 		n.producer = ProducerOf(s.producer, id)
 		n.name = n.producer
 		s.lanes[id] = n

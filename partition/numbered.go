@@ -92,9 +92,9 @@ func (d *destination) retry(ctx context.Context, messages []Numbered, attempt fu
 			d.readOnly = readOnly{}
 		}
 
-		var rejected *RejectedError
+		_, rejected := errors.AsType[*RejectedError](err)
 		switch {
-		case errors.As(err, &rejected), errors.Is(err, ErrTopicGone):
+		case rejected, errors.Is(err, ErrTopicGone):
 			return err
 		case d.failWhenFull && ydb.DiskFull(err):
 			return fmt.Errorf("writing to %s: %w: %w", d.path, ErrUnavailable, err)

@@ -240,8 +240,7 @@ func expectNotSent(t *testing.T, err error, want bool) {
 
 func expectCode(t *testing.T, err error, want string) {
 	t.Helper()
-	var api smithy.APIError
-	if !errors.As(err, &api) || api.ErrorCode() != want {
+	if api, ok := errors.AsType[smithy.APIError](err); !ok || api.ErrorCode() != want {
 		t.Errorf("got the error %v, want the code %s", err, want)
 	}
 }

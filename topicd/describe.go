@@ -1,6 +1,7 @@
 package topicd
 
 import (
+	"maps"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
@@ -42,9 +43,7 @@ func supportedCodecs(codecs []int32) *Ydb_Topic.SupportedCodecs {
 
 func copyAttributes(in map[string]string) map[string]string {
 	out := make(map[string]string, len(in))
-	for k, v := range in {
-		out[k] = v
-	}
+	maps.Copy(out, in)
 	return out
 }
 

@@ -133,7 +133,7 @@ func FuzzStreamRead(f *testing.F) {
 		InitRequest: &readInit{TopicsReadSettings: settings},
 	}}
 	started := &readFromClient{ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_StartPartitionSessionResponse{
-		StartPartitionSessionResponse: &Ydb_Topic.StreamReadMessage_StartPartitionSessionResponse{PartitionSessionId: 1, ReadOffset: ptr(int64(-1))},
+		StartPartitionSessionResponse: &Ydb_Topic.StreamReadMessage_StartPartitionSessionResponse{PartitionSessionId: 1, ReadOffset: new(int64(-1))},
 	}}
 	credit := &readFromClient{ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_ReadRequest{
 		ReadRequest: &Ydb_Topic.StreamReadMessage_ReadRequest{BytesSize: 1 << 40},

@@ -65,7 +65,7 @@ func TestAlterOnlyStrategy(t *testing.T) {
 		want.AutoPartitioningSettings.Strategy = scaleUp
 		wantStatus(t, success)(ts.client.AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
 			Path: "t", AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{
-				AlterAutoPartitioningSettings: &Ydb_Topic.AlterAutoPartitioningSettings{SetStrategy: ptr(scaleUp)},
+				AlterAutoPartitioningSettings: &Ydb_Topic.AlterAutoPartitioningSettings{SetStrategy: new(scaleUp)},
 			},
 		}))
 		if got := ts.describe(t, "t").GetPartitioningSettings(); !proto.Equal(got, want) {
@@ -107,7 +107,7 @@ func TestStoredMinimumDoesNotSplitWithOtherChanges(t *testing.T) {
 		ts.rules.minimumSplits = false // as in release 0.6
 		ts.createAuto(t, "t", scaleUp, 1, 0)
 		wantStatus(t, success)(ts.client.AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
-			Path: "t", AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: ptr[int64](4)},
+			Path: "t", AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: new(int64(4))},
 		}))
 
 		ts.rules.minimumSplits = true
@@ -126,9 +126,9 @@ func TestAlterChangefeedSpeed(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, req := range []*Ydb_Topic.AlterTopicRequest{
-				{SetPartitionWriteSpeedBytesPerSecond: ptr[int64](2 << 20)},
-				{SetPartitionWriteBurstBytes: ptr[int64](1 << 20)},
-				{SetRetentionStorageMb: ptr[int64](100)},
+				{SetPartitionWriteSpeedBytesPerSecond: new(int64(2 << 20))},
+				{SetPartitionWriteBurstBytes: new(int64(1 << 20))},
+				{SetRetentionStorageMb: new(int64(100))},
 			} {
 				req.Path = "table/feed"
 				wantStatus(t, want)(ts.client.AlterTopic(t.Context(), req))

@@ -17,7 +17,7 @@ func (ts *testServer) raiseBehindBacklog(t *testing.T) {
 	ts.createAuto(t, "t", scaleUp, 1, 0, "c")
 	ts.fill(t, "t", 0, 3)
 	wantStatus(t, success)(ts.client.AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
-		Path: "t", AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: ptr[int64](4)},
+		Path: "t", AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: new(int64(4))},
 	}))
 }
 

@@ -20,8 +20,6 @@ type (
 	topicToRead = Ydb_Topic.StreamReadMessage_InitRequest_TopicReadSettings
 )
 
-func ptr[T any](v T) *T { return &v }
-
 func (r *reader) wantEnd(code Ydb.StatusIds_StatusCode, text string) {
 	r.tb.Helper()
 	m := r.recv()
@@ -147,7 +145,7 @@ func TestReadBeyondTheEndWaits(t *testing.T) {
 		end := int64(10 + 4*i)
 		r, _ := ts.openReader(t, &readInit{Consumer: consumer, TopicsReadSettings: []*topicToRead{{Path: "t", PartitionIds: []int64{0}}}})
 		id := r.recvStart().GetPartitionSession().GetPartitionSessionId()
-		r.confirm(id, ptr(end+2), nil)
+		r.confirm(id, new(end+2), nil)
 		r.credit(1 << 20)
 		r.send(statusRequest(id))
 		if got := r.recv().GetPartitionSessionStatusResponse(); got.GetReadOffset() != end+2 || got.GetPartitionOffsets().GetEnd() != end {
@@ -182,13 +180,13 @@ func TestStartOffsets(t *testing.T) {
 		text         string
 	}{
 		{"committed", "c", nil, nil, 4, ""},
-		{"further", "c", ptr(int64(7)), nil, 7, ""},
-		{"read below committed", "c", ptr(int64(3)), nil, 0, "less than committed"},
-		{"commit beyond read", "c", ptr(int64(5)), ptr(int64(6)), 0, "commit to future"},
+		{"further", "c", new(int64(7)), nil, 7, ""},
+		{"read below committed", "c", new(int64(3)), nil, 0, "less than committed"},
+		{"commit beyond read", "c", new(int64(5)), new(int64(6)), 0, "commit to future"},
 		{"no consumer", "", nil, nil, 0, ""},
-		{"no consumer from 8", "", ptr(int64(8)), nil, 8, ""},
-		{"no consumer commits", "", ptr(int64(8)), ptr(int64(8)), 0, "without a consumer"},
-		{"read and commit", "c", ptr(int64(6)), ptr(int64(6)), 6, ""}, // last: it moves the offset
+		{"no consumer from 8", "", new(int64(8)), nil, 8, ""},
+		{"no consumer commits", "", new(int64(8)), new(int64(8)), 0, "without a consumer"},
+		{"read and commit", "c", new(int64(6)), new(int64(6)), 6, ""}, // last: it moves the offset
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())

@@ -224,8 +224,8 @@ func TestAlter(t *testing.T) {
 	alter(&req{AlterAttributes: map[string]string{"x": "y"}}, Ydb.StatusIds_BAD_REQUEST)
 	alter(&req{
 		SetRetentionPeriod: durationpb.New(time.Hour), AddConsumers: []*Ydb_Topic.Consumer{{Name: "e"}},
-		AlterConsumers:                       []*Ydb_Topic.AlterConsumer{{Name: "d", SetImportant: ptr(true)}},
-		SetPartitionWriteSpeedBytesPerSecond: ptr(int64(2 << 20)),
+		AlterConsumers:                       []*Ydb_Topic.AlterConsumer{{Name: "d", SetImportant: new(true)}},
+		SetPartitionWriteSpeedBytesPerSecond: new(int64(2 << 20)),
 	}, Ydb.StatusIds_SUCCESS)
 	auto := Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP
 	off := Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_DISABLED
@@ -296,7 +296,7 @@ func TestProducerToPartition(t *testing.T) {
 	}
 	// The choice sticks when partitions are added.
 	alter, err := ts.client.AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
-		Path: "fixed", AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: ptr(int64(8))},
+		Path: "fixed", AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: new(int64(8))},
 	})
 	wantStatus(t, Ydb.StatusIds_SUCCESS)(alter, err)
 	w, _ := ts.openWriter(t, &writeInit{Path: "fixed", ProducerId: "user-1"})

@@ -144,7 +144,7 @@ func TestReadStartsAtEndOfSplit(t *testing.T) {
 
 	direct := ts.awareReader(t, "", 0)
 	id := direct.recvStart().GetPartitionSession().GetPartitionSessionId()
-	direct.confirm(id, ptr(int64(3)), nil)
+	direct.confirm(id, new(int64(3)), nil)
 	direct.recvEnd(id)
 }
 

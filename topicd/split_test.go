@@ -254,7 +254,7 @@ func TestAlterToAutoPartitioning(t *testing.T) {
 	ts.createTopic(t, "t", 2)
 	res, err := ts.client.AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
 		Path: "t", AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{
-			AlterAutoPartitioningSettings: &Ydb_Topic.AlterAutoPartitioningSettings{SetStrategy: ptr(scaleUp)},
+			AlterAutoPartitioningSettings: &Ydb_Topic.AlterAutoPartitioningSettings{SetStrategy: new(scaleUp)},
 		},
 	})
 	wantStatus(t, Ydb.StatusIds_SUCCESS)(res, err)

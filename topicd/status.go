@@ -45,8 +45,7 @@ func schemeFailure(code Ydb.StatusIds_StatusCode, name, format string, args ...a
 // withoutReason replaces the text of a schemeFailure of a topic call by the name of its status.
 // Source: ydb/core/persqueue/public/schema/schema_operation.cpp, ReplyError.
 func withoutReason(method string, err error) error {
-	var se *statusError
-	if errors.As(err, &se) && se.scheme != "" && strings.HasSuffix(method, "Topic") {
+	if se, ok := errors.AsType[*statusError](err); ok && se.scheme != "" && strings.HasSuffix(method, "Topic") {
 		return statusf(se.code, "Failed to execute operation: %s", se.scheme)
 	}
 	return err
@@ -60,11 +59,11 @@ func errShutdown() error {
 
 // statusOf maps any error to the status and issue text that the client receives.
 func statusOf(err error) (Ydb.StatusIds_StatusCode, string) {
-	var se *statusError
+	se, isStatus := errors.AsType[*statusError](err)
 	switch {
 	case err == nil:
 		return Ydb.StatusIds_SUCCESS, ""
-	case errors.As(err, &se):
+	case isStatus:
 		return se.code, se.text
 	case errors.Is(err, store.ErrDiskFull):
 		return Ydb.StatusIds_OVERLOADED, "Disk is full" + strings.TrimPrefix(err.Error(), store.ErrDiskFull.Error())

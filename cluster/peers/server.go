@@ -68,8 +68,8 @@ func NewServer(o Options, h Handler) (*Server, error) {
 	var line repeats.Line
 	log := o.logger()
 	onHandshake := func(from net.Addr, err error) {
-		var rejected *RejectedError
-		if !errors.As(err, &rejected) {
+		rejected, ok := errors.AsType[*RejectedError](err)
+		if !ok {
 			return
 		}
 		s.rejected.WithLabelValues(rejected.Reason).Inc()

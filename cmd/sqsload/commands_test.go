@@ -39,7 +39,7 @@ func TestCheckCommandRepeatsTheLoad(t *testing.T) {
 
 	want := runCommand{
 		endpointFlag: scale.endpointFlag, loadFlags: scale.loadFlags, topicFlags: scale.topicFlags, mixedFlags: scale.mixedFlags,
-		Partitions: 3, Most: 12, P99: time.Second, gateFlag: gateFlag{FailOnMiss: true},
+		Partitions: 3, Most: 12, P99: time.Second, FailOnMiss: true,
 	}
 	want.Rate = 300
 	want.Duration = time.Minute

@@ -16,8 +16,8 @@ func sized(partitions int, perSecond, p99 float64) *report.Run {
 	return &report.Run{
 		Kind: report.Kind, Version: report.Version, Scenario: "life-batch", Endpoint: "http://a:1,http://b:1",
 		Partitions: partitions, Most: partitions, FIFO: true, Rate: 300, BodyBytes: 800, WriteSpeed: 1 << 20, Checked: true,
-		Operations:  &report.Operations{Target: 300, Due: 3000, Completed: 3000, Achieved: int64(perSecond)},
-		Measurement: report.Measurement{Seconds: 10, Calls: map[string]report.Call{"send": send, "receive": send, "life": send}},
+		Operations: &report.Operations{Target: 300, Due: 3000, Completed: 3000, Achieved: int64(perSecond)},
+		Seconds:    10, Calls: map[string]report.Call{"send": send, "receive": send, "life": send},
 	}
 }
 

@@ -43,9 +43,9 @@ func (f *failures) recent(topic string) error {
 // record starts or extends a journal's backoff after an error. It ignores transient errors, and errors for which the
 // connection has its own backoff.
 func (f *failures) record(topic string, err error) {
-	var response *ydb.Error
+	_, responded := errors.AsType[*ydb.Error](err)
 	transient := ydb.Retryable(err) || ydb.Denied(err) || ydb.OverLimit(err)
-	rejected := errors.As(err, &response) && !transient
+	rejected := responded && !transient
 	if !rejected && !errors.Is(err, ydb.ErrChanging) {
 		return
 	}

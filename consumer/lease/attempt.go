@@ -57,7 +57,7 @@ func (s *attempts) end(id uint32) {
 	a := &s.all[id]
 	a.remove(&s.all[a.prev].links, &s.all[a.next].links)
 	delete(s.byHash, a.hash)
-	*a = attempt{offsets: a.offsets[:0], links: links{next: s.free}}
+	*a = attempt{offsets: a.offsets[:0], next: s.free}
 	s.free = id
 	if s.open == id {
 		s.open = 0

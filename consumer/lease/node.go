@@ -61,7 +61,7 @@ func (p *pool) alloc() uint32 {
 
 // recycle frees a node that is in no list.
 func (p *pool) recycle(n uint32) {
-	p.nodes[n] = node{links: links{next: p.free}}
+	p.nodes[n] = node{next: p.free}
 	p.free = n
 }
 

@@ -52,8 +52,7 @@ func TestHandlerForwardsAMessageWithHeaders(t *testing.T) {
 			}
 
 			_, err := p.Publish(ctx, publisher.Message{Body: m.Body, Attributes: m.Attributes})
-			var rejection smithy.APIError
-			if !errors.As(err, &rejection) || rejection.ErrorCode() != "InvalidParameterValue" {
+			if rejection, ok := errors.AsType[smithy.APIError](err); !ok || rejection.ErrorCode() != "InvalidParameterValue" {
 				t.Errorf("forwarding all attributes returned %v, want InvalidParameterValue", err)
 			}
 

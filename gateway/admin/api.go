@@ -138,11 +138,11 @@ func (a *queueAPI) call(ctx context.Context, r *http.Request, handle func(contex
 }
 
 func (a *queueAPI) failure(err error) (int, Failure) {
-	var rejected *statusError
+	rejected, isRejected := errors.AsType[*statusError](err)
 	status := http.StatusInternalServerError
 	text := "internal error"
 	switch {
-	case errors.As(err, &rejected):
+	case isRejected:
 		status, text = rejected.status, rejected.text
 	case errors.Is(err, ErrInvalidQuery):
 		status, text = http.StatusBadRequest, err.Error()

@@ -35,7 +35,7 @@ func (c *Change) Pages(send func(Edit) (*EditResult, error)) iter.Seq2[*EditResu
 		if !c.Unconfirmed && len(c.Positions) == 0 {
 			c.Done = true
 		}
-		for result, err := range Pages(&c.Walk, fetch) {
+		for result, err := range c.Walk.Pages(fetch) {
 			if err == nil {
 				c.add(result)
 			} else if result != nil { // Skipped messages are not counted here, because a retry of the page counts them.

@@ -46,7 +46,7 @@ func (r *EditResult) progress() progress {
 
 // Pages fetches and yields the pages that are left. It updates w before it yields each page. An error ends the sequence
 // and leaves w as it was, so that the page can be retried.
-func Pages[P Page](w *Walk, fetch func(MessageQuery) (P, error)) iter.Seq2[P, error] {
+func (w *Walk) Pages[P Page](fetch func(MessageQuery) (P, error)) iter.Seq2[P, error] {
 	return func(yield func(P, error) bool) {
 		for !w.Done {
 			page, err := fetch(w.nextQuery())

@@ -12,8 +12,8 @@ func kindOf(t *testing.T, err error) (Kind, string) {
 	if err == nil {
 		return 0, ""
 	}
-	var e *Error
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*Error](err)
+	if !ok {
 		t.Fatalf("%v is no *Error", err)
 	}
 	return e.Kind, e.Message

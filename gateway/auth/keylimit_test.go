@@ -10,8 +10,8 @@ import (
 )
 
 func throttled(err error) bool {
-	var known *api.Error
-	return errors.As(err, &known) && known.Kind == api.RequestThrottled
+	known, ok := errors.AsType[*api.Error](err)
+	return ok && known.Kind == api.RequestThrottled
 }
 
 // Bodies count against the limit while their requests are in flight.

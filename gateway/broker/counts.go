@@ -101,7 +101,7 @@ func (b *Broker) describeForCount(ctx context.Context, q *Queue) []forward.Offse
 
 // countsAt sums the message counts of all shards. The counts include at least the messages below the given end offsets.
 func (b *Broker) countsAt(ctx context.Context, q *Queue, described []forward.Offsets) (consumer.Counts, error) {
-	shards := eachShard(q, func(s *Queue) outcome {
+	shards := q.eachShard(func(s *Queue) outcome {
 		return b.dispatch(ctx, s, &operation{kind: opCounts, offsets: offsetsOf(s, described)})
 	})
 	d, err := total(shards)

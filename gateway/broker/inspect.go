@@ -24,7 +24,7 @@ func (b *Broker) Depth(ctx context.Context, q *catalog.Queue) (consumer.Depth, e
 // DepthAndWrites is like Depth, but also returns the send statistics of this gateway and, if available, of the gateways
 // that own the queue's shards.
 func (b *Broker) DepthAndWrites(ctx context.Context, q *catalog.Queue) (consumer.Depth, []writes.Report, error) {
-	shards := eachShard(b.QueueOf(q), func(s *Queue) outcome { return b.count(ctx, q, s.spec) })
+	shards := b.QueueOf(q).eachShard(func(s *Queue) outcome { return b.count(ctx, q, s.spec) })
 	d, err := total(shards)
 	if err != nil {
 		return d, nil, fmt.Errorf("counting messages: %w", err)
@@ -44,7 +44,7 @@ func (b *Broker) DepthAndWrites(ctx context.Context, q *catalog.Queue) (consumer
 // MayReadBacklog reports whether Depth may need a large read. Unless the queue is loaded on this gateway, it takes one
 // round trip.
 func (b *Broker) MayReadBacklog(ctx context.Context, q *catalog.Queue) bool {
-	backlogs := eachShard(b.QueueOf(q), func(s *Queue) bool { return !b.Consumer.Open(s.spec) && b.Consumer.HasBacklog(ctx, s.spec) })
+	backlogs := b.QueueOf(q).eachShard(func(s *Queue) bool { return !b.Consumer.Open(s.spec) && b.Consumer.HasBacklog(ctx, s.spec) })
 	return slices.Contains(backlogs, true)
 }
 
@@ -114,7 +114,7 @@ func sumDepths(ctx context.Context, q *catalog.Queue, count func(context.Context
 
 // Partitions returns the state of a queue's partitions as this gateway sees it, without starting to consume them.
 func (b *Broker) Partitions(ctx context.Context, q *catalog.Queue) consumer.Overview {
-	shards := eachShard(b.QueueOf(q), func(s *Queue) consumer.Overview {
+	shards := b.QueueOf(q).eachShard(func(s *Queue) consumer.Overview {
 		return b.Consumer.Overview(ctx, b.specForInspection(ctx, q, s.spec))
 	})
 	return mergeOverviews(shards)

@@ -35,7 +35,7 @@ func (b *Broker) ReleaseRejected(ctx context.Context, source string) error {
 		return err
 	}
 
-	errs := eachShard(q, func(shard *Queue) error {
+	errs := q.eachShard(func(shard *Queue) error {
 		return b.dispatch(ctx, shard, &operation{kind: opReleaseRejected}).err
 	})
 	return errors.Join(errs...)

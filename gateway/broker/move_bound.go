@@ -68,7 +68,7 @@ func (b *Broker) CountBelow(ctx context.Context, source, ends string) (consumer.
 
 // countBelow counts the messages below the end offsets in op.offsets, across all shards.
 func (b *Broker) countBelow(ctx context.Context, q *Queue, op operation) (consumer.Counts, error) {
-	shards := eachShard(q, func(s *Queue) outcome {
+	shards := q.eachShard(func(s *Queue) outcome {
 		own := op
 		own.offsets = offsetsOf(s, op.offsets)
 		if len(own.offsets) == 0 {

@@ -70,7 +70,7 @@ func searchShards(q *Queue, search func(consumer.Spec) (time.Time, error)) (time
 		sent time.Time
 		err  error
 	}
-	results := eachShard(q, func(shard *Queue) result {
+	results := q.eachShard(func(shard *Queue) result {
 		sent, err := search(shard.spec)
 		return result{sent, err}
 	})

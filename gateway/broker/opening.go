@@ -56,8 +56,8 @@ func (b *Broker) withFirstPeriod(ctx context.Context, q *Queue, op *operation) (
 // specForInspection returns the settings with which to count or search a queue's messages.
 //
 // They differ from the stored settings only for a queue that has never been used, and therefore expires nothing yet. If YDB
-// has denied permission to raise its MessageRetentionPeriod to the configured value, they have that value. If nobody has
-// chosen a period, they include messages of any age, so that a queue with an old backlog does not look empty.
+// has denied permission to raise its MessageRetentionPeriod to the configured value, they have that value. If no period
+// was chosen, they include messages of any age, so that a queue with an old backlog does not look empty.
 func (b *Broker) specForInspection(ctx context.Context, q *catalog.Queue, spec consumer.Spec) consumer.Spec {
 	if !spec.MayBeForeign {
 		return spec
@@ -70,7 +70,10 @@ func (b *Broker) specForInspection(ctx context.Context, q *catalog.Queue, spec c
 		}
 	}
 
-	if !q.LacksChosenPeriod() || b.IsOpen(q) || b.Catalog.TopicIsYoungerThan(q, spec.Settings.Retention) || b.queues.firstLoadOf(q).allowed.Load() {
+	if !q.LacksChosenPeriod() || b.Catalog.TopicIsYoungerThan(q, spec.Settings.Retention) {
+		return spec
+	}
+	if isUsed := b.IsOpen(q) || b.queues.firstLoadOf(q).allowed.Load(); isUsed {
 		return spec
 	}
 	if neverLoaded, _ := b.Catalog.CheckNeverLoaded(ctx, q); neverLoaded { // It is false after an error.

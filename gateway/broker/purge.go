@@ -19,7 +19,7 @@ func (b *Broker) Purge(ctx context.Context, q *Queue) error {
 // purgeShards purges all shards. It runs at the gateway that owns the first shard, because that gateway tracks the
 // purge cooldown and must cancel it if any shard fails.
 func (b *Broker) purgeShards(ctx context.Context, first *Queue, described []forward.Offsets) error {
-	errs := eachShard(first, func(q *Queue) error {
+	errs := first.eachShard(func(q *Queue) error {
 		if q == first {
 			return b.purgeShard(ctx, q, described)
 		}

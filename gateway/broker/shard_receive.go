@@ -84,7 +84,7 @@ func (b *Broker) receive(ctx context.Context, q *Queue, r consumer.ReceiveReques
 func (b *Broker) repeat(ctx context.Context, q *Queue, r consumer.ReceiveRequest) (found outcome) {
 	r.Wait = 0
 	var err error
-	shards := eachShard(q, func(s *Queue) outcome { return b.dispatch(ctx, s, &operation{kind: opRepeat, receive: r}) })
+	shards := q.eachShard(func(s *Queue) outcome { return b.dispatch(ctx, s, &operation{kind: opRepeat, receive: r}) })
 	for _, o := range shards {
 		if !errors.Is(o.err, consumer.ErrBroken) {
 			err = cmp.Or(err, o.err)

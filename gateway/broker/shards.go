@@ -57,7 +57,7 @@ func (q *Queue) wholeSpec() consumer.Spec {
 }
 
 // eachShard calls f for all shards of a queue concurrently, and returns the results in order.
-func eachShard[T any](q *Queue, f func(shard *Queue) T) []T {
+func (q *Queue) eachShard[T any](f func(shard *Queue) T) []T {
 	shards := q.Shards()
 	results := make([]T, len(shards))
 	var wg sync.WaitGroup

@@ -143,7 +143,7 @@ func (r *resolver) autoCreateConsumer(ctx context.Context, name, topic, consumer
 	if err != nil || t == nil || ydb.ConsumerOf(t, consumer) != nil {
 		return false, err
 	}
-	n, err := r.retainer.needOf(&replica.Entry{Queue: Queue{Consumer: consumer}})
+	n, err := r.retainer.needOf(&replica.Entry{Consumer: consumer})
 	if err != nil {
 		return false, err
 	}

@@ -64,7 +64,7 @@ func (c *Console) listBlockedGroups(ctx context.Context, r *http.Request, p *pag
 
 	query := admin.MessageQuery{Group: selected.Group, Partition: selected.Partition, BodyLimit: listedBodyBytes, PageToken: p.Params.Get("groups_after")}
 	w := &admin.Walk{Query: query, Limit: groupsPerPage}
-	for page, err := range admin.Pages(w, ranked) {
+	for page, err := range w.Pages(ranked) {
 		if errors.Is(err, admin.ErrInvalidQuery) {
 			return list, err
 		}

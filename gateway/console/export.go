@@ -65,7 +65,8 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) {
 			c.recordPeek(r, &query, shown)
 		}
 	}()
-	for page, err := range admin.Pages(&admin.Walk{Query: query}, c.messagesOf(r.Context(), r).whole) {
+	walk := admin.Walk{Query: query}
+	for page, err := range walk.Pages(c.messagesOf(r.Context(), r).whole) {
 		if err != nil && !begun {
 			c.fail(w, r, p, err)
 			return

@@ -85,7 +85,7 @@ func (c *Console) previewReplay(ctx context.Context, r *http.Request, query admi
 	}
 	s := new(search)
 	current := step{began: time.Now(), first: query.PageToken == ""}
-	for page, err := range admin.Pages(w, fetch) {
+	for page, err := range w.Pages(fetch) {
 		if err != nil {
 			return err
 		}

@@ -69,7 +69,7 @@ func (c *Console) countMessages(r *http.Request, query admin.MessageQuery, ifUnk
 	query.BodyLimit = 1
 	w := &admin.Walk{Query: query}
 	var n int64
-	for page, err := range admin.Pages(w, c.messagesOf(ctx, r)) {
+	for page, err := range w.Pages(c.messagesOf(ctx, r)) {
 		for i := 0; err == nil && i < len(page.Messages); i++ {
 			if meets(page, &page.Messages[i]) {
 				n++
@@ -94,7 +94,7 @@ func (c *Console) search(r *http.Request, w admin.Walk, shown int64, source page
 	queue := queueName(r)
 	read, _ := fmt.Sscan(r.URL.Query().Get("progress"), &s.Found, &s.Scanned) // Empty in the first request.
 	current := step{began: time.Now(), first: read == 0}
-	for page, err := range admin.Pages(&s.Walk, source) {
+	for page, err := range s.Walk.Pages(source) {
 		if err != nil {
 			return nil, err
 		}

@@ -2,6 +2,7 @@ package query
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 
 	"sqsgate/gateway/api"
@@ -79,9 +80,9 @@ func unescape(b []byte) ([]byte, bool) {
 
 // Get returns the last value of a parameter, or "".
 func (f *Form) Get(key string) string {
-	for i := len(f.pairs) - 1; i >= 0; i-- {
-		if f.pairs[i].key == key {
-			return string(f.pairs[i].value)
+	for _, v := range slices.Backward(f.pairs) {
+		if v.key == key {
+			return string(v.value)
 		}
 	}
 	return ""

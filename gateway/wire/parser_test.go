@@ -69,8 +69,7 @@ func differential[R any](t *testing.T, data []byte, fast func(*Input, *R) error,
 		t.Fatalf("%q: error %v, with encoding/json %v", data, err, wantErr)
 	}
 	if err != nil {
-		var e *api.Error
-		if !errors.As(err, &e) || e.Kind != api.Serialization {
+		if e, ok := errors.AsType[*api.Error](err); !ok || e.Kind != api.Serialization {
 			t.Fatalf("%q: %v is no serialization error", data, err)
 		}
 		return
@@ -149,8 +148,7 @@ func TestTooManyEntriesAreCounted(t *testing.T) {
 	t.Parallel()
 	var r api.SendMessageBatchRequest
 	err := input(t, "SendMessageBatch", `{"Entries":[`+strings.Repeat("{},", 4999)+`{}]}`).SendMessageBatch(&r)
-	var e *api.Error
-	if !errors.As(err, &e) || e.Kind != api.TooManyEntriesInBatchRequest || !strings.HasSuffix(e.Message, "You have sent 5000.") {
+	if e, ok := errors.AsType[*api.Error](err); !ok || e.Kind != api.TooManyEntriesInBatchRequest || !strings.HasSuffix(e.Message, "You have sent 5000.") {
 		t.Errorf("5000 entries: %v", err)
 	}
 }

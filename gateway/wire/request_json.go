@@ -26,7 +26,7 @@ func (p *parser) sendMessageBatch(r *api.SendMessageBatchRequest) error {
 		case "QueueUrl":
 			return p.string(&r.QueueURL)
 		case "Entries":
-			return entries(p, &r.Entries, func(e *api.SendEntry, name []byte) error {
+			return p.entries(&r.Entries, func(e *api.SendEntry, name []byte) error {
 				if string(name) == "Id" {
 					return p.string(&e.ID)
 				}
@@ -37,7 +37,7 @@ func (p *parser) sendMessageBatch(r *api.SendMessageBatchRequest) error {
 	})
 }
 
-func entries[E any](p *parser, to *[]E, member func(e *E, name []byte) error) error {
+func (p *parser) entries[E any](to *[]E, member func(e *E, name []byte) error) error {
 	*to = (*to)[:0]
 	count := 0
 	err := p.array(func() error {
@@ -186,7 +186,7 @@ func (p *parser) handleBatch(r *api.HandleBatchRequest) error {
 		case "QueueUrl":
 			return p.string(&r.QueueURL)
 		case "Entries":
-			return entries(p, &r.Entries, func(e *api.HandleEntry, name []byte) error { return p.handle(name, e) })
+			return p.entries(&r.Entries, func(e *api.HandleEntry, name []byte) error { return p.handle(name, e) })
 		}
 		return p.skip()
 	})

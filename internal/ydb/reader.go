@@ -362,7 +362,7 @@ func (r *Reader) Upto(end int64, visit func(*Message) (more bool)) error {
 	r.ExpectMessages()
 	for r.Position() < end {
 		messages, cost, err := r.Read()
-		if ended := (*PartitionEndedError)(nil); errors.As(err, &ended) {
+		if _, ended := errors.AsType[*PartitionEndedError](err); ended {
 			return nil
 		}
 		if err != nil {

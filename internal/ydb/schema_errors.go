@@ -49,8 +49,8 @@ func SettingsRejected(err error) bool {
 
 // hasIssue reports whether err has the status and any of the phrases, ignoring letter case.
 func hasIssue(err error, code Ydb.StatusIds_StatusCode, phrases ...string) bool {
-	var e *Error
-	if !errors.As(err, &e) || e.Code != code {
+	e, ok := errors.AsType[*Error](err)
+	if !ok || e.Code != code {
 		return false
 	}
 	issues := " " + strings.ToLower(e.Issues)

@@ -61,8 +61,8 @@ func Operation(op *Ydb_Operations.Operation, err error, result proto.Message) er
 
 // Is reports whether err carries the YDB status code.
 func Is(err error, code Ydb.StatusIds_StatusCode) bool {
-	var e *Error
-	return errors.As(err, &e) && e.Code == code
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Code == code
 }
 
 // Missing reports whether err means that the object of the call does not exist. YDB returns

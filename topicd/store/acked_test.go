@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -148,9 +149,7 @@ func TestCorruptLogAfterAKill(t *testing.T) {
 					continue
 				}
 				with := make(map[string][]byte, len(files))
-				for name, content := range files {
-					with[name] = content
-				}
+				maps.Copy(with, files)
 				with[log] = changed
 				if whole(t, what, log, with, acked) {
 					rejected++

@@ -27,8 +27,7 @@ func (s *Store) inspect(then func() error) (err error) {
 	}
 	defer func() {
 		// A torn MANIFEST is normal after a crash. If data is missing too, it is the likely cause.
-		var corrupt *corruptError
-		if torn != "" && errors.As(err, &corrupt) {
+		if corrupt, ok := errors.AsType[*corruptError](err); ok && torn != "" {
 			err = &corruptError{File: torn, Err: fmt.Errorf("the file ends in the middle of a record, which may be the cause of: %s: %w", corrupt.File, corrupt.Err)}
 		}
 	}()

@@ -20,7 +20,7 @@ func readElasticMQ(text string) (*Plan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("not an ElasticMQ configuration: %w", err)
 	}
-	p := &Plan{Notes: Notes{remarks: notes}}
+	p := &Plan{remarks: notes}
 	aws := root.section("aws")
 	p.SetLocation(aws.text("region"), cmp.Or(aws.text("accountId"), aws.text("account-id")))
 	if aws.text("region") == "" {

@@ -10,8 +10,8 @@ import (
 // definite reports whether an error proves that a send did not happen. A server error (5xx) or a
 // broken connection does not. RequestThrottled always does.
 func definite(err error) bool {
-	var f *sqs.Failure
-	if !errors.As(err, &f) {
+	f, ok := errors.AsType[*sqs.Failure](err)
+	if !ok {
 		return false
 	}
 	clientError := f.Status >= 400 && f.Status < 500

@@ -18,7 +18,7 @@ func TestUsageOfADeadServer(t *testing.T) {
 		"came late": {times{}, times{server: time.Second, known: true}, false},
 		"another":   {times{server: 2 * time.Second, known: true}, times{server: time.Second, known: true}, false},
 	} {
-		out := &report.Run{Measurement: report.Measurement{TotalCalls: 10}}
+		out := &report.Run{TotalCalls: 10}
 		(&usage{pid: 1 << 30, before: tc.before, after: tc.after}).report(out)
 		if (out.Server != nil) != tc.want || (tc.want && out.Server.CPUMicrosPerCall != 200_000) {
 			t.Errorf("%s: %+v", name, out.Server)

@@ -47,7 +47,7 @@ func (b *Bench) distant() string {
 		if r.Server != nil {
 			cpu += r.Server.CPUSeconds
 		}
-		label := Figure{Aim: Aim{Name: r.Scenario, Scenario: r.Scenario}}.label()
+		label := Figure{Name: r.Scenario, Scenario: r.Scenario}.label()
 		fmt.Fprintf(t, "%s\t%g\t%d\t%.0f\t%.0f\t%s\t%s\t%d\t\n", label, d.LatencyMS, r.Connections,
 			r.Figure(), d.Ceiling, multiple(r.Figure(), d.Ceiling), multiple(cpu, r.Seconds*float64(r.Machine.Cores)), r.TotalErrors())
 	}

@@ -32,7 +32,7 @@ func TestMedianRun(t *testing.T) {
 }
 
 func TestYDBFigures(t *testing.T) {
-	b := &Bench{YDB: []Figure{{Aim: Aim{Scenario: "life"}, Runs: runsAt(300, 100, 200)}}}
+	b := &Bench{YDB: []Figure{{Scenario: "life", Runs: runsAt(300, 100, 200)}}}
 	b.YDB[0].Runs[0].Ledger.CameBack = 1
 	var out strings.Builder
 	if err := b.Text(&out); err != nil {

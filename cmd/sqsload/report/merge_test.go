@@ -21,8 +21,8 @@ func alone(queue string, latency, late time.Duration) *Run {
 	}
 	return &Run{
 		Scenario: "life", Queue: queue, Connections: 8, Checked: true, Started: time.Unix(1000, 0).Add(late), Ledger: ledger.Result{Sent: 100, Received: 100, Deleted: 100},
-		Measurement: Measurement{Seconds: 10, TotalCalls: 300, Calls: map[string]Call{"send": NewCall(100, 100, 10*time.Second, h)}, Errors: map[string]int64{"send: X": 1}},
-		Client:      Usage{CPUSeconds: 3},
+		Seconds: 10, TotalCalls: 300, Calls: map[string]Call{"send": NewCall(100, 100, 10*time.Second, h)}, Errors: map[string]int64{"send: X": 1},
+		Client: Usage{CPUSeconds: 3},
 		Series: &series.Series{Step: 1, Phases: []series.Phase{{Name: "measured", To: 2}}, Points: []series.Point{
 			{To: 1, Calls: map[string]series.Call{"send": {Messages: 10, P99MS: float64(latency.Milliseconds())}}},
 			{From: 1, To: 2, Calls: map[string]series.Call{"send": {Messages: 10, P99MS: float64(latency.Milliseconds())}}},

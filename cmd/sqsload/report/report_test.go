@@ -13,10 +13,8 @@ import (
 func cycles(perSecond float64, l ledger.Result) *Run {
 	return &Run{
 		Scenario: "life", Checked: true, Ledger: l, Server: &Usage{CPUMicrosPerCall: 35},
-		Measurement: Measurement{
-			Calls:  map[string]Call{"send": {MessagesPerSecond: perSecond + 1}, "delete": {MessagesPerSecond: perSecond - 1}, "life": {MessagesPerSecond: perSecond, P50MS: 1.5}},
-			Errors: map[string]int64{"send: RequestThrottled": 3},
-		},
+		Calls:  map[string]Call{"send": {MessagesPerSecond: perSecond + 1}, "delete": {MessagesPerSecond: perSecond - 1}, "life": {MessagesPerSecond: perSecond, P50MS: 1.5}},
+		Errors: map[string]int64{"send: RequestThrottled": 3},
 	}
 }
 
@@ -54,7 +52,7 @@ func TestRunText(t *testing.T) {
 func TestBench(t *testing.T) {
 	b := &Bench{
 		Figures: []Figure{{
-			Aim: Aim{Name: "lives", Scenario: "life", Want: 4000}, Runs: []*Run{cycles(3000, ledger.Result{}), cycles(5000, ledger.Result{}), cycles(4000, ledger.Result{})},
+			Name: "lives", Scenario: "life", Want: 4000, Runs: []*Run{cycles(3000, ledger.Result{}), cycles(5000, ledger.Result{}), cycles(4000, ledger.Result{})},
 			Limits: &Limits{Echo: Limit{PerSecond: 20000, ServerMicros: 20}, Sync: Limit{PerSecond: 777}, Group: Limit{PerSecond: 10000}},
 		}},
 		Waiting: 1000, ResidentBytes: 5 << 20, PeakBytes: 6 << 20, MemoryAim: 1 << 30,
@@ -102,7 +100,7 @@ func TestBenchWithLatency(t *testing.T) {
 }
 
 func TestResultOfSends(t *testing.T) {
-	r := &Run{Measurement: Measurement{Calls: map[string]Call{"send": {MessagesPerSecond: 9}}}}
+	r := &Run{Calls: map[string]Call{"send": {MessagesPerSecond: 9}}}
 	if r.Figure() != 9 || (&Run{}).Figure() != 0 {
 		t.Errorf("%v, %v", r.Figure(), (&Run{}).Figure())
 	}

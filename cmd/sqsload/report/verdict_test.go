@@ -8,7 +8,7 @@ import (
 // halfRate is a run whose client had no CPU time for half of its schedule.
 func halfRate(queue string) *Run {
 	return &Run{
-		Queue: queue, Rate: 10, Checked: true, ForeignDeleted: 1, Measurement: Measurement{Seconds: 10},
+		Queue: queue, Rate: 10, Checked: true, ForeignDeleted: 1, Seconds: 10,
 		Operations: &Operations{Target: 10, Due: 100, Completed: 50, Achieved: 50, NeverStarted: 50, Connections: 64, ConnectionLimit: 1024, CPUShare: 0.9},
 	}
 }

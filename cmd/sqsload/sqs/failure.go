@@ -26,14 +26,14 @@ func (f *Failure) Error() string {
 // Code returns the name under which reports count an error: the server's code, "timeout", "malformed
 // answer" or "connection". These are keys in JSON reports and must not change.
 func Code(err error) string {
-	var rejected *Failure
-	var network net.Error
+	rejected, isRejected := errors.AsType[*Failure](err)
+	network, isNetwork := errors.AsType[net.Error](err)
 	switch {
-	case errors.As(err, &rejected):
+	case isRejected:
 		return rejected.Code
 	case errors.Is(err, errResponse):
 		return "malformed answer"
-	case errors.Is(err, os.ErrDeadlineExceeded), errors.As(err, &network) && network.Timeout():
+	case errors.Is(err, os.ErrDeadlineExceeded), isNetwork && network.Timeout():
 		return "timeout"
 	default:
 		return "connection"

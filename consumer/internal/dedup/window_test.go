@@ -28,7 +28,7 @@ func inWindow(t *testing.T, bytes int64, test func(*testing.T, *Window)) {
 }
 
 func entryAt(key Key, offset int64, age time.Duration) Entry {
-	return Entry{Key: key, Position: Position{Offset: offset}, Time: time.Now().Add(-age).UnixMilli()}
+	return Entry{Key: key, Offset: offset, Time: time.Now().Add(-age).UnixMilli()}
 }
 
 func reserve(t *testing.T, w *Window, key Key) Reservation {

@@ -8,12 +8,11 @@ import (
 
 // withTenants returns a partition with a heavy tenant of 100 messages in flight, and a second noisy tenant.
 func withTenants(heavy, second byte, secondInFlight int) Partition {
-	return Partition{Offer: fairness.Offer{
+	return Partition{
 		Noisy:          true,
 		FewestInFlight: fairness.Tenant{Hash: [16]byte{heavy}, Usage: fairness.Meter{InFlight: 100}},
 		LeastTime:      fairness.Tenant{Hash: [16]byte{second}, Usage: fairness.Meter{InFlight: secondInFlight}},
-		Total:          fairness.Meter{InFlight: 900},
-	}}
+		Total:          fairness.Meter{InFlight: 900}}
 }
 
 func TestEarlierReceivesNeitherChangeTheSumsNorPileUp(t *testing.T) {

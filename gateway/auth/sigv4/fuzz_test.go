@@ -37,8 +37,8 @@ func FuzzVerify(f *testing.F) {
 			r.Header["X-Amz-Date"] = []string{date}
 		}
 		_, err := v.verify(r, []byte("other body"), testTime)
-		var bad *Error
-		if !errors.As(err, &bad) || bad.Reason == 0 || bad.Message == "" {
+		bad, ok := errors.AsType[*Error](err)
+		if !ok || bad.Reason == 0 || bad.Message == "" {
 			t.Fatalf("got %v, want an *Error", err)
 		}
 		if len(bad.Message) > 2048 || len(bad.CanonicalRequest) > maxCanonical+3 {

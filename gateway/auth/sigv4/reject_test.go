@@ -105,8 +105,8 @@ func TestRejections(t *testing.T) {
 			}
 			test.change(r)
 			who, err := testVerifier(t).verify(r, nil, testTime.Add(test.later))
-			var bad *Error
-			if !errors.As(err, &bad) {
+			bad, ok := errors.AsType[*Error](err)
+			if !ok {
 				t.Fatalf("got %v, want an *Error", err)
 			}
 			if bad.Reason != test.want || !strings.Contains(bad.Message, test.text) {

@@ -182,8 +182,7 @@ func wantReason(t interface {
 ) {
 	t.Helper()
 	_, err := v.verify(r, body, now)
-	var bad *Error
-	if !errors.As(err, &bad) || bad.Reason != want {
+	if bad, ok := errors.AsType[*Error](err); !ok || bad.Reason != want {
 		t.Fatalf("got %v, want reason %d", err, want)
 	}
 }

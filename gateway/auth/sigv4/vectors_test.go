@@ -158,8 +158,8 @@ func TestVectors(t *testing.T) {
 			r := c.request(t)
 			r.Header.Set("Authorization", strings.Replace(r.Header.Get("Authorization"), "Signature="+c.signature, "Signature="+strings.Repeat("0", 64), 1))
 			_, err = v.verify(r, []byte(c.body), suiteTime)
-			var bad *Error
-			if !errors.As(err, &bad) || bad.Reason != Mismatch {
+			bad, ok := errors.AsType[*Error](err)
+			if !ok || bad.Reason != Mismatch {
 				t.Fatalf("with a wrong signature: %v", err)
 			}
 			// The digest is that of the empty body: every vector with a canonical

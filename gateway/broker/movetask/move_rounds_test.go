@@ -107,7 +107,7 @@ func (s *sharedTurns) CountBelow(context.Context, string, string) (consumer.Coun
 
 func TestRetriesDoNotEndATaskThatStillTriesNewMessages(t *testing.T) {
 	for _, stuck := range []bool{false, true} {
-		source := &sharedTurns{rejectedGroups: rejectedGroups{groups: 80}, stuck: stuck}
+		source := &sharedTurns{groups: 80, stuck: stuck}
 		rounds := &moveRounds{mover: source}
 		var err error
 		for i := 0; i < 100 && err == nil; i++ {

@@ -46,7 +46,7 @@ func TestATaskReleasesRejectedMessages(t *testing.T) {
 		t.Run(event, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, pass func(time.Duration)) {
 				w := newWorld(t)
-				source := &stray{heap: heap{left: 5}}
+				source := &stray{left: 5}
 				r, stop := w.runner(source)
 				_, err := r.Start(t.Context(), catalog.Task{ID: "task", Source: "dlq", Rate: 1, ToMove: 6})
 				testcheck.Must(t, err)

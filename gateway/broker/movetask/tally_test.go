@@ -39,7 +39,7 @@ func TestUnconfirmedMovesAreCounted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, pass func(time.Duration)) {
 				w := newWorld(t)
-				source := &lossy{heap: heap{left: tc.visible}, lost: tc.lost}
+				source := &lossy{left: tc.visible, lost: tc.lost}
 				r, stop := w.runner(source)
 				_, err := r.Start(t.Context(), catalog.Task{ID: "t", Source: "dlq", Destination: "q", Rate: 100, ToMove: 300, Cursor: "ends"})
 				testcheck.Must(t, err)

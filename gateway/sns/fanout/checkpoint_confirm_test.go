@@ -36,7 +36,7 @@ func (l *committingLog) Save(_ context.Context, _ follow.Checkpoint, lowest int6
 func TestCheckpointDoesNotPassAPublicationReadDuringItsConfirmation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := new(committingLog)
-		d := &dispatcher{Partition: follow.Partition{Log: log}, cache: new(cache), dirty: make(signal, 1), head: mark{offset: 1}}
+		d := &dispatcher{Log: log, cache: new(cache), dirty: make(signal, 1), head: mark{offset: 1}}
 		d.topic = &Topic{opts: Options{Source: overtakenSource{dispatcher: d}, Clock: new(clock.Clock)}}
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)

@@ -30,8 +30,8 @@ func TestOnlyASavedCheckpointFinishesAPartition(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			topic := &Topic{opts: Options{Source: confirmedSource{}, Clock: new(clock.Clock)}, finished: make(map[int64]bool)}
 			d := &dispatcher{
-				Partition: follow.Partition{Log: savingLog{err: err}},
-				topic:     topic, cache: new(cache), dirty: make(signal, 1), head: mark{offset: 1}, ended: true,
+				Log:   savingLog{err: err},
+				topic: topic, cache: new(cache), dirty: make(signal, 1), head: mark{offset: 1}, ended: true,
 			}
 
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"sqsgate/gateway/sns/filter"
-	"sqsgate/gateway/sns/notification"
 )
 
 // Filtering a batch of large messages can take long, and a shutdown waits for it.
@@ -15,7 +14,7 @@ func TestFilteringEndsWithItsContext(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	settings := &Settings{Subscription: notification.Subscription{Filter: policy}}
+	settings := &Settings{Filter: policy}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if done, err := new(Subscription).Deliver(ctx, settings, []*Publication{{}, {}, {}}, nil); done != 0 || !errors.Is(err, context.Canceled) {

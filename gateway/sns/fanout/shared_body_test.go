@@ -15,7 +15,6 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer/follow"
 	"sqsgate/gateway/sns/filter"
-	"sqsgate/gateway/sns/notification"
 	"sqsgate/internal/testing/testcheck"
 )
 
@@ -23,7 +22,7 @@ func onBody(t testing.TB, policy string) *Settings {
 	t.Helper()
 	parsed, err := filter.Parse(policy, filter.Body)
 	testcheck.Must(t, err)
-	return &Settings{Subscription: notification.Subscription{Filter: parsed}}
+	return &Settings{Filter: parsed}
 }
 
 // entriesOf returns subscriptions with the IDs 1, 2 and so on.

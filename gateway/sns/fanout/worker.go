@@ -47,7 +47,7 @@ func (d *dispatcher) wake(c *cursor) {
 	if c.worker == nil {
 		o := &d.topic.opts
 		c.worker = &worker{
-			delivery:   delivery{Subscription: c.Subscription, partition: d.ID, tried: d.tried, since: d.Saved.Times[c.ID]},
+			Subscription: c.Subscription, partition: d.ID, tried: d.tried, since: d.Saved.Times[c.ID],
 			dispatcher: d,
 			cursor:     c,
 			entered:    !o.FIFO,

@@ -3,6 +3,7 @@ package filter
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"sqsgate/codec"
@@ -21,10 +22,8 @@ func (p *Policy) matchAttributes(attributes []codec.Attribute) bool {
 		}
 	}
 
-	for _, b := range p.branches {
-		if states.meet(b) {
-			return len(attributes) > 0
-		}
+	if slices.ContainsFunc(p.branches, states.meet) {
+		return len(attributes) > 0
 	}
 	return false
 }

@@ -58,8 +58,8 @@ func (f *Fields) Read(body []byte) *Document {
 	r, _ := readers.Get().(*reader)
 	defer readers.Put(r)
 	*r = reader{
-		Document: Document{fields: f, values: r.values[:0], nodes: r.nodes[:0], complete: r.complete[:0]},
-		texts:    r.texts[:0],
+		fields: f, values: r.values[:0], nodes: r.nodes[:0], complete: r.complete[:0],
+		texts: r.texts[:0],
 	}
 	for _, field := range f.absent {
 		r.complete = append(r.complete, presence{field: field})

@@ -3,6 +3,7 @@ package filter
 import (
 	"iter"
 	"math/bits"
+	"slices"
 	"sort"
 
 	"sqsgate/codec"
@@ -50,12 +51,7 @@ func (d *Document) Match(p *Policy) bool {
 	if d.invalid {
 		return false
 	}
-	for _, b := range p.branches {
-		if d.meets(b) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.branches, d.meets)
 }
 
 func (d *Document) meets(b branch) bool {

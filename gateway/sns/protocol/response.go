@@ -58,7 +58,7 @@ func (w *Response) text(name, value string) {
 }
 
 // members writes a list of structures.
-func members[T any](w *Response, name string, list []T, member func(*T)) {
+func (w *Response) members[T any](name string, list []T, member func(*T)) {
 	w.raw("<", name, ">")
 	for i := range list {
 		w.raw("<member>")
@@ -97,7 +97,7 @@ func (w *Response) Attributes(attributes *map[string]string) {
 
 // Tags writes the result of ListTagsForResource.
 func (w *Response) Tags(tags *map[string]string) {
-	members(w, "Tags", slices.Sorted(maps.Keys(*tags)), func(key *string) {
+	w.members("Tags", slices.Sorted(maps.Keys(*tags)), func(key *string) {
 		w.text("Key", *key)
 		w.text("Value", (*tags)[*key])
 	})
@@ -105,13 +105,13 @@ func (w *Response) Tags(tags *map[string]string) {
 
 // Topics writes the result of ListTopics.
 func (w *Response) Topics(l *sns.TopicList) {
-	members(w, "Topics", l.ARNs, w.TopicARN)
+	w.members("Topics", l.ARNs, w.TopicARN)
 	w.nextToken(l.NextToken)
 }
 
 // Subscriptions writes the result of ListSubscriptions or ListSubscriptionsByTopic.
 func (w *Response) Subscriptions(l *sns.SubscriptionList) {
-	members(w, "Subscriptions", l.Subscriptions, func(s *sns.Subscription) {
+	w.members("Subscriptions", l.Subscriptions, func(s *sns.Subscription) {
 		w.text("SubscriptionArn", s.ARN)
 		w.text("Owner", s.Owner)
 		w.text("Protocol", sns.Protocol)
@@ -134,8 +134,8 @@ func (w *Response) Published(r *api.SendResult) {
 
 // PublishedBatch writes the result of PublishBatch.
 func (w *Response) PublishedBatch(r *api.SendMessageBatchResult) {
-	members(w, "Successful", r.Successful, w.Published)
-	members(w, "Failed", r.Failed, func(e *api.BatchError) {
+	w.members("Successful", r.Successful, w.Published)
+	w.members("Failed", r.Failed, func(e *api.BatchError) {
 		w.text("Id", e.ID)
 		w.text("Code", e.Code)
 		w.text("Message", e.Message)

@@ -9,7 +9,6 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns/fanout"
-	"sqsgate/gateway/sns/notification"
 )
 
 // absentFor is how long Lookup caches that a queue does not exist. The cached result can overlook only a topic
@@ -93,13 +92,11 @@ func (c *queues) find(ctx context.Context, name string) (*fanout.Target, error) 
 		return nil, nil
 	}
 	target := &fanout.Target{
-		Name:       q.Name,
-		Topic:      q.Topic,
-		WriteSpeed: int(api.QueueInt(q.Attributes, api.AttrPartitionWriteSpeedBytes)),
-		Queue: notification.Queue{
-			FIFO:         q.FIFO,
-			DelaySeconds: int(api.QueueInt(q.Attributes, api.AttrDelaySeconds)),
-		},
+		Name:         q.Name,
+		Topic:        q.Topic,
+		WriteSpeed:   int(api.QueueInt(q.Attributes, api.AttrPartitionWriteSpeedBytes)),
+		FIFO:         q.FIFO,
+		DelaySeconds: int(api.QueueInt(q.Attributes, api.AttrDelaySeconds)),
 	}
 	c.denials.describe(target, destination{subscription: c.subscription, queue: name}, &q)
 	return target, nil

@@ -8,7 +8,6 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/sns/fanout"
-	"sqsgate/gateway/sns/notification"
 )
 
 func (s *Service) newSubscription(q *catalog.Queue) *fanout.Subscription {
@@ -31,10 +30,8 @@ func (s *Service) settingsOf(q *catalog.Queue) *fanout.Settings {
 	parsed, err := sns.SubscriptionSettingsOf(q.Attributes)
 	arn := sns.TopicARN(o.Region, o.Account, sub.Topic)
 	settings := &fanout.Settings{
-		Subscription: notification.Subscription{
-			ARN: arn + ":" + sub.ID, TopicARN: arn, FIFO: q.FIFO, Raw: parsed.Raw, Filter: parsed.Filter,
-			Endpoint: o.PublicURL, Encodings: o.Encodings,
-		},
+		ARN: arn + ":" + sub.ID, TopicARN: arn, FIFO: q.FIFO, Raw: parsed.Raw, Filter: parsed.Filter,
+		Endpoint: o.PublicURL, Encodings: o.Encodings,
 		Topic: sub.Topic, Queue: sub.Queue, DeadLetters: o.QueueName(parsed.DeadLetterARN),
 		Retention:     time.Duration(api.QueueInt(q.Attributes, api.AttrRetention)) * time.Second,
 		ExpiredBefore: q.ExpiredBefore, RetentionRaised: q.RetentionRaised, Restores: q.Restores,

@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -96,9 +97,8 @@ func (r responses) addCases(owner *types.Named, oneof *types.Interface) {
 			continue
 		}
 		r.add(wrapper, owner)
-		for goName, f := range r[wrapper] {
-			r[owner][goName] = f // the owner has a getter for each case
-		}
+		// the owner has a getter for each case
+		maps.Copy(r[owner], r[wrapper])
 	}
 }
 

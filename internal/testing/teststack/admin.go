@@ -126,10 +126,12 @@ func (s *Stack) WantFound(queue, query string, want ...string) {
 func (s *Stack) PreviewPositions(queue string, query admin.MessageQuery) []string {
 	s.T.Helper()
 	var p admin.Preview
-	for page, err := range admin.Pages(&admin.Walk{Query: query}, func(q admin.MessageQuery) (*admin.MessageList, error) {
+	fetch := func(q admin.MessageQuery) (*admin.MessageList, error) {
 		q.Limit = 2
 		return s.Server.Overview().Messages(s.T.Context(), queue, q)
-	}) {
+	}
+	walk := admin.Walk{Query: query}
+	for page, err := range walk.Pages(fetch) {
 		testcheck.Must(s.T, err)
 		testcheck.Must(s.T, p.Add(page))
 	}

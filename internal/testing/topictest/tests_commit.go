@@ -87,14 +87,14 @@ func commitTests() []behaviour {
 			s.fill(3)
 			s.setOffset(2, "", Ydb.StatusIds_SUCCESS)
 			r := s.read("c")
-			r.confirm(r.start().GetPartitionSession().GetPartitionSessionId(), ptr(1), nil)
+			r.confirm(r.start().GetPartitionSession().GetPartitionSessionId(), new(int64(1)), nil)
 			r.wantRejected()
 		}},
 		{"committing beyond what is read is BAD_REQUEST at the start", func(s *subject) {
 			s.create(nil)
 			s.fill(3)
 			r := s.read("c")
-			r.confirm(r.start().GetPartitionSession().GetPartitionSessionId(), ptr(1), ptr(2))
+			r.confirm(r.start().GetPartitionSession().GetPartitionSessionId(), new(int64(1)), new(int64(2)))
 			r.wantRejected()
 		}},
 	}

@@ -146,7 +146,7 @@ func gatewayTests() []behaviour {
 			s.fill(3)
 			r := s.read("c")
 			id := r.start().GetPartitionSession().GetPartitionSessionId()
-			r.confirm(id, ptr(3), nil)
+			r.confirm(id, new(int64(3)), nil)
 			r.commit(id, 0, 2)
 			r.committedTo(id, 2)
 			if name := s.consumerStats(0).GetReaderName(); !strings.HasSuffix(name, "topictest") {

@@ -7,8 +7,6 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-func ptr(v int64) *int64 { return &v }
-
 func readTests() []behaviour {
 	return []behaviour{
 		{"no data before the partition is accepted and without credit", func(s *subject) {
@@ -61,7 +59,7 @@ func readTests() []behaviour {
 			}
 			r := s.read("", 0)
 			id := r.start().GetPartitionSession().GetPartitionSessionId()
-			r.confirm(id, ptr(1), nil)
+			r.confirm(id, new(int64(1)), nil)
 			r.credit(1 << 20)
 			if got := r.take(1); got[0].GetOffset() != 1 {
 				s.Errorf("read %v", got)
@@ -99,7 +97,7 @@ func readTests() []behaviour {
 			s.fill(2)
 			r := s.read("c")
 			id := r.start().GetPartitionSession().GetPartitionSessionId()
-			r.confirm(id, ptr(4), nil)
+			r.confirm(id, new(int64(4)), nil)
 			r.credit(1 << 20)
 			r.wantNothing(id)
 			w := s.producer("late")

@@ -26,7 +26,7 @@ func sizeTests(requests int) []behaviour {
 				}
 			}
 			r := s.read("", 0)
-			r.confirm(r.start().GetPartitionSession().GetPartitionSessionId(), ptr(from), nil)
+			r.confirm(r.start().GetPartitionSession().GetPartitionSessionId(), new(int64(from)), nil)
 			r.credit(1)
 			res := r.data()
 			got := messagesOf(res)

@@ -100,7 +100,7 @@ func (c *editCommand) preview(ctx context.Context, streams Streams, action opera
 	shown := 0
 	w := &admin.Walk{Query: c.query, Limit: int64(c.Limit), Pin: true}
 	w.Query.BodyLimit = sampleBytes
-	err := follow(streams, w, admin.Pages(w, c.messages(ctx)), func(page *admin.MessageList) error {
+	err := follow(streams, w, w.Pages(c.messages(ctx)), func(page *admin.MessageList) error {
 		var out bytes.Buffer
 		for i := range min(len(page.Messages), sampleMessages-shown) {
 			m := &page.Messages[i]
@@ -201,7 +201,7 @@ type editSender struct {
 // send changes a page. A page in which a target has rejected messages counts as done, and is never repeated: a
 // repetition would take the moved messages that have returned meanwhile. A result that comes with an error has only Changed.
 func (s *editSender) send(ctx context.Context, e *admin.Edit) (*admin.EditResult, error) {
-	result, err := request[admin.EditResult](ctx, s.selection, http.MethodPost, s.action.Route(), editValues(e))
+	result, err := s.selection.request[admin.EditResult](ctx, http.MethodPost, s.action.Route(), editValues(e))
 	response, failed := errors.AsType[*responseError](err)
 	if !failed {
 		return result, err
@@ -256,7 +256,7 @@ func (c *editCommand) redriveWarnings(ctx context.Context, preview *admin.Previe
 		values.Set("to", to)
 	}
 
-	response, err := request[admin.RedriveWarnings](ctx, &c.selection, http.MethodGet, "redrive-warnings", values)
+	response, err := c.selection.request[admin.RedriveWarnings](ctx, http.MethodGet, "redrive-warnings", values)
 	if err != nil {
 		return []string{"The other consumers of the destination are not known: " + err.Error()}
 	}

@@ -83,7 +83,7 @@ func (c *PeekCommand) Run(ctx context.Context, streams Streams) error {
 }
 
 func (c *PeekCommand) printMessages(ctx context.Context, streams Streams, w *admin.Walk, truncated *truncations) error {
-	return follow(streams, w, admin.Pages(w, c.messages(ctx)), func(page *admin.MessageList) error {
+	return follow(streams, w, w.Pages(c.messages(ctx)), func(page *admin.MessageList) error {
 		for i := range page.Messages {
 			truncated.note(&page.Messages[i])
 		}
@@ -98,7 +98,7 @@ func (c *PeekCommand) printGroups(ctx context.Context, streams Streams, w *admin
 		if read > 0 {
 			status.show("Read %d blocked groups", read)
 		}
-		page, err := request[admin.BlockedGroupList](ctx, &c.selection, http.MethodGet, "blocked-groups", query.Values())
+		page, err := c.selection.request[admin.BlockedGroupList](ctx, http.MethodGet, "blocked-groups", query.Values())
 		status.clear()
 		if err == nil {
 			read += len(page.Groups)
@@ -113,7 +113,7 @@ func (c *PeekCommand) printGroups(ctx context.Context, streams Streams, w *admin
 		return page, err
 	}
 
-	for page, err := range admin.Pages(w, ranked) {
+	for page, err := range w.Pages(ranked) {
 		if err != nil {
 			return err
 		}

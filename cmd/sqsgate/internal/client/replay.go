@@ -135,9 +135,9 @@ func (c *ReplayCommand) previewReplay(ctx context.Context, streams Streams) (las
 	w := &admin.Walk{Query: c.query, Pin: true}
 	w.Query.BodyLimit = sampleBytes
 	fetch := func(query admin.MessageQuery) (*admin.ReplayPreview, error) {
-		return request[admin.ReplayPreview](ctx, &c.selection, http.MethodGet, "replay-preview", c.values(query))
+		return c.selection.request[admin.ReplayPreview](ctx, http.MethodGet, "replay-preview", c.values(query))
 	}
-	err = follow(streams, w, admin.Pages(w, fetch), func(page *admin.ReplayPreview) error {
+	err = follow(streams, w, w.Pages(fetch), func(page *admin.ReplayPreview) error {
 		var out bytes.Buffer
 		if last == nil {
 			printLine(&out, "%s", describeReach(page))

@@ -57,7 +57,7 @@ func (c *selection) path(route string) string {
 }
 
 // request sends a request for a route of the queue, and decodes the response.
-func request[R any](ctx context.Context, c *selection, method, route string, values url.Values) (*R, error) {
+func (c *selection) request[R any](ctx context.Context, method, route string, values url.Values) (*R, error) {
 	response := new(R)
 	if err := c.call(ctx, method, c.path(route)+"?"+values.Encode(), response); err != nil {
 		return nil, err
@@ -68,7 +68,7 @@ func request[R any](ctx context.Context, c *selection, method, route string, val
 // messages returns the function that requests a page of messages.
 func (c *selection) messages(ctx context.Context) func(admin.MessageQuery) (*admin.MessageList, error) {
 	return func(query admin.MessageQuery) (*admin.MessageList, error) {
-		return request[admin.MessageList](ctx, c, http.MethodGet, "messages", query.Values())
+		return c.request[admin.MessageList](ctx, http.MethodGet, "messages", query.Values())
 	}
 }
 

@@ -188,8 +188,8 @@ func (c *Connection) strange(got int) error {
 
 // reason formats a connection error without the address, which the caller adds.
 func reason(err error) string {
-	var timeout net.Error
-	networkTimeout := errors.As(err, &timeout) && timeout.Timeout()
+	network, isNetwork := errors.AsType[net.Error](err)
+	networkTimeout := isNetwork && network.Timeout()
 	if networkTimeout || errors.Is(err, context.DeadlineExceeded) {
 		return "request timed out"
 	}

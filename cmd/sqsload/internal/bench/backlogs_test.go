@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"sqsgate/cmd/sqsload/internal/outage"
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/internal/testing/testcheck"
 )
@@ -31,12 +30,12 @@ func TestBacklogsVerdicts(t *testing.T) {
 		run           backlogsRun
 		missed, fails bool
 	}{
-		"within the targets": {backlogsRun{peakBytes: 500 << 20, Result: outage.Result{HealthyWait: time.Second}}, false, false},
+		"within the targets": {backlogsRun{peakBytes: 500 << 20, HealthyWait: time.Second}, false, false},
 		"too much memory":    {backlogsRun{peakBytes: 513 << 20}, true, true},
-		"a long wait":        {backlogsRun{Result: outage.Result{HealthyWait: 2 * time.Second}}, true, false},
-		"a stall":            {backlogsRun{Result: outage.Result{HealthyWait: 11 * time.Second}}, true, true},
+		"a long wait":        {backlogsRun{HealthyWait: 2 * time.Second}, true, false},
+		"a stall":            {backlogsRun{HealthyWait: 11 * time.Second}, true, true},
 		"a loss":             {backlogsRun{lost: 1}, true, true},
-		"an unserved queue":  {backlogsRun{Result: outage.Result{Unserved: 1}}, true, true},
+		"an unserved queue":  {backlogsRun{Unserved: 1}, true, true},
 	} {
 		result := backlogsWorkloads()[0].result(c.run)
 		var text strings.Builder

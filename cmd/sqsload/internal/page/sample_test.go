@@ -50,10 +50,8 @@ func sample(speed int) *report.Run {
 	}
 	return &report.Run{
 		Kind: report.Kind, Version: report.Version, Scenario: "life-batch", Queue: "q", Connections: 64, BodyBytes: 1024, Checked: true,
-		Measurement: report.Measurement{
-			Seconds: 28, Calls: map[string]report.Call{"send": call, "receive": call, "delete": call, "life": call},
-			Errors: map[string]int64{"send: RequestThrottled": 30},
-		},
+		Seconds: 28, Calls: map[string]report.Call{"send": call, "receive": call, "delete": call, "life": call},
+		Errors: map[string]int64{"send: RequestThrottled": 30},
 		Ledger: ledger.Result{Sent: 3000, Received: 3000, Deleted: 3000}, Series: rec.Series(),
 	}
 }

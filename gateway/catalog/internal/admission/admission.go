@@ -103,7 +103,7 @@ func (g *Gate) admit(ctx context.Context) error {
 			break
 		}
 
-		if wrong := new(SettingsError); errors.As(err, &wrong) {
+		if _, wrong := errors.AsType[*SettingsError](err); wrong {
 			return err
 		}
 		if ctx.Err() == nil && line.ShouldLog(err) {
@@ -174,7 +174,7 @@ func (g *Gate) recordFirst(ctx context.Context) error {
 		err := g.checkStored(ctx)
 		if from != nil {
 			first = *from
-			if wrong := new(SettingsError); errors.As(err, &wrong) {
+			if wrong, ok := errors.AsType[*SettingsError](err); ok {
 				wrong.Setting, wrong.Value = "change-settings-from", from.String()
 			}
 		}

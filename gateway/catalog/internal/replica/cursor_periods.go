@@ -17,7 +17,7 @@ type CursorPeriod struct {
 
 // Entry returns an entry that needs the same retention as the subscriptions with this period.
 func (p CursorPeriod) Entry() Entry {
-	e := Entry{Queue: Queue{IDSalt: p.idSalt}, Bound: p.bound}
+	e := Entry{IDSalt: p.idSalt, Bound: p.bound}
 	if p.retention != "" {
 		e.Attributes = map[string]string{api.AttrRetention: p.retention}
 	}

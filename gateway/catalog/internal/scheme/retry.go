@@ -42,8 +42,7 @@ func Retry(ctx context.Context, f func() error) error {
 				return AsUnavailable(err)
 			}
 		}
-		var conflict conflictError
-		if errors.As(err, &conflict) && !errors.Is(err, ErrUnavailable) {
+		if conflict, ok := errors.AsType[conflictError](err); ok && !errors.Is(err, ErrUnavailable) {
 			conflicts++
 			if conflicts == maxAlterAttempts {
 				return conflict.final()

@@ -81,8 +81,7 @@ func TestDeclareRejects(t *testing.T) {
 	}
 	for _, tt := range tests {
 		err := s.Server.Declarer().Declare(t.Context(), tt.all)
-		var bad *declare.QueueError
-		if !errors.As(err, &bad) || bad.Queue != tt.queue || !strings.Contains(err.Error(), tt.says) {
+		if bad, ok := errors.AsType[*declare.QueueError](err); !ok || bad.Queue != tt.queue || !strings.Contains(err.Error(), tt.says) {
 			t.Errorf("%s: %v", tt.name, err)
 		}
 	}
