@@ -54,9 +54,13 @@ func (c *connections) Do(r *http.Request) (*http.Response, error) {
 }
 
 // The groups limit the throughput, and a receive that waits for one would hold a connection that its delete needs.
+//
+// Twelve groups saturate a pool of eight, so the number of calls decides. Extra receives save calls, because more deletes
+// share one. The order of simultaneous calls varies that gain by about as much as it amounts to in one second, which is how
+// long an empty response limits the extra receives. That backlog therefore lasts six seconds.
 func TestFewGroupsAreNoSlowerWithExtraReceives(t *testing.T) {
 	t.Parallel()
-	for _, job := range []struct{ groups, messages, pool int }{{1, 30, 8}, {12, 180, 8}, {12, 180, 200}} {
+	for _, job := range []struct{ groups, messages, pool int }{{1, 30, 8}, {12, 1200, 8}, {12, 180, 200}} {
 		bubbleCase(t, fmt.Sprint(job), func(t *testing.T, s *stack) {
 			drain := func(name string, receivers int) (time.Duration, polls) {
 				s.create("dead-"+name, nil)
@@ -76,20 +80,15 @@ func TestFewGroupsAreNoSlowerWithExtraReceives(t *testing.T) {
 			}
 
 			fixed, _ := drain("fixed.fifo", 4)
+			took, got := drain("default.fifo", 0)
 
-			// The order in which calls get a connection makes about one run in 30 a round trip slower.
-			for try := range 4 {
-				took, got := drain(fmt.Sprintf("default-%d.fifo", try), 0)
-
-				t.Logf("%s against %s, with %+v", took, fixed, got)
-				if got.peak > 4+job.groups || job.groups == 1 && got.extra > 3 {
-					t.Errorf("%d extra receives and %d at once for %d groups", got.extra, got.peak, job.groups)
-				}
-				if took <= fixed {
-					return
-				}
+			t.Logf("%s against %s, with %+v", took, fixed, got)
+			if took > fixed {
+				t.Errorf("the backlog took %s, and only %s without extra receives", took, fixed)
 			}
-			t.Errorf("the backlog always took longer than the %s without extra receives", fixed)
+			if got.peak > 4+job.groups || job.groups == 1 && got.extra > 3 {
+				t.Errorf("%d extra receives and %d at once for %d groups", got.extra, got.peak, job.groups)
+			}
 		})
 	}
 }
