@@ -34,8 +34,8 @@ func TestBatcherLeavesOut(t *testing.T) {
 		do := func(ctx context.Context, handle string, want error) {
 			waiting.Go(func() {
 				err := b.do(ctx, time.Time{}, change{handle: handle})
-				var failed *entryError
-				if !errors.Is(err, want) && (handle != "kept 4" || !errors.As(err, &failed)) {
+				_, failed := errors.AsType[*entryError](err)
+				if !errors.Is(err, want) && (handle != "kept 4" || !failed) {
 					t.Errorf("%s: %v", handle, err)
 				}
 			})

@@ -49,8 +49,8 @@ func failedEntry(f types.BatchResultErrorEntry) *entryError {
 // rejected reports whether SQS rejected a batch entry: the receipt handle is no longer
 // valid, or the message is deleted or not in flight.
 func rejected(err error) bool {
-	var e *entryError
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*entryError](err)
+	if !ok {
 		return false
 	}
 	switch e.code { // not every server sets SenderFault
@@ -90,6 +90,6 @@ func throttled(err error) bool {
 }
 
 func queueGone(err error) bool {
-	var gone *types.QueueDoesNotExist
-	return errors.As(err, &gone)
+	_, gone := errors.AsType[*types.QueueDoesNotExist](err)
+	return gone
 }
