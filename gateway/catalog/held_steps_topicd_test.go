@@ -210,6 +210,73 @@ func TestOwnTopicGoesWithALateConsumer(t *testing.T) {
 	}
 }
 
+// The late AlterTopic call succeeds if the consumer exists, so its success does not show who has added that.
+func TestOvertakenCreationKeepsTheConsumerOfAnotherApplication(t *testing.T) {
+	const topic, name = "/local/t", "t@app"
+	isAlter := func(p topicd.Passing) bool { return p.Method == "AlterTopic" && p.Path == topic }
+
+	inBubble(t, func(t *testing.T, s *server) {
+		stalled, _ := s.gateway(nil)
+		other, _ := s.gateway(nil)
+		s.createTopic(topic)
+
+		err := s.whileHeld(isAlter, func() error { return createEntry(s.ctx(), stalled, name, "") }, func() {
+			s.createWith(other, name, attributes{"MessageRetentionPeriod": "3600"})
+			testcheck.Must(t, deleteEntry(s.ctx(), other, name))
+			s.addConsumer(topic, "app")
+		})
+
+		if !errors.Is(err, catalog.ErrNotFound) {
+			t.Errorf("got %v, want ErrNotFound", err)
+		}
+		s.wantConsumers(topic, 1)
+	})
+}
+
+func TestNewQueueAwaitsTheDropThatALateConsumerCauses(t *testing.T) {
+	isAlter := func(p topicd.Passing) bool { return p.Method == "AlterTopic" && p.Path == "/local/q" }
+
+	for _, name := range []string{"q@late", snsentry.Topic("late")} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, s *server) {
+				stalled, _ := s.gateway(nil)
+				other, _ := s.gateway(nil)
+				s.createWith(other, "q", nil)
+
+				// The creation stalls before its AlterTopic call, its bind record and its DropTopic call.
+				var steps atomic.Int32
+				await := func(step int32) {
+					testcheck.Eventually(t, 2*heldFor, "a message is held", func() bool { return steps.Load() == step })
+				}
+				var deleted atomic.Bool
+				defer s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+					isDrop := p.Method == "DropTopic" && p.Path == "/local/q"
+					for step, matches := range []bool{isAlter(p), deleted.Load() && isRecord(p), isDrop} {
+						if matches && steps.CompareAndSwap(int32(step), int32(step+1)) {
+							f.Delay = heldFor
+						}
+					}
+					return f
+				})()
+
+				var creating sync.WaitGroup
+				creating.Go(func() { _ = createEntry(s.ctx(), stalled, name, "q") }) // It is overtaken.
+				await(1)
+				testcheck.Must(t, createEntry(s.ctx(), other, name, "q"))
+				testcheck.Must(t, deleteEntry(s.ctx(), other, name))
+				deleted.Store(true)
+				await(2)
+				testcheck.Must(t, deleteEntry(s.ctx(), other, "q"))
+				await(3)
+				q := s.createWith(other, "q", nil)
+				creating.Wait()
+
+				s.wantIntact(q)
+			})
+		})
+	}
+}
+
 // A gateway can stop at any time, so it must not add a consumer that it would have to remove again.
 func TestResumedCreationOfADeletedEntryAddsNoConsumer(t *testing.T) {
 	const topic = "/local/q"
