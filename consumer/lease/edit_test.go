@@ -43,8 +43,10 @@ func TestEdits(t *testing.T) {
 			d.cfg.Delay = 5000
 		}
 		for offset := range int64(12) {
-			e := edited{Offset: offset, WriteTime: editNow, Delay: -1, Group: lease.Hash{byte(1 + offset%3)},
-				Deduplication: lease.Hash{byte(1 + offset)}}
+			e := edited{
+				Offset: offset, WriteTime: editNow, Delay: -1, Group: lease.Hash{byte(1 + offset%3)},
+				Deduplication: lease.Hash{byte(1 + offset)},
+			}
 			if !d.cfg.FIFO && offset%2 == 1 {
 				e.Delay = 5000
 			}

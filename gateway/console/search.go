@@ -94,7 +94,7 @@ func (c *Console) search(r *http.Request, w admin.Walk, shown int64, source page
 	queue := queueName(r)
 	read, _ := fmt.Sscan(r.URL.Query().Get("progress"), &s.Found, &s.Scanned) // Empty in the first request.
 	current := step{began: time.Now(), first: read == 0}
-	for page, err := range s.Walk.Pages(source) {
+	for page, err := range s.Pages(source) {
 		if err != nil {
 			return nil, err
 		}

@@ -12,7 +12,8 @@ func withTenants(heavy, second byte, secondInFlight int) Partition {
 		Noisy:          true,
 		FewestInFlight: fairness.Tenant{Hash: [16]byte{heavy}, Usage: fairness.Meter{InFlight: 100}},
 		LeastTime:      fairness.Tenant{Hash: [16]byte{second}, Usage: fairness.Meter{InFlight: secondInFlight}},
-		Total:          fairness.Meter{InFlight: 900}}
+		Total:          fairness.Meter{InFlight: 900},
+	}
 }
 
 func TestEarlierReceivesNeitherChangeTheSumsNorPileUp(t *testing.T) {

@@ -256,7 +256,7 @@ func (c *editCommand) redriveWarnings(ctx context.Context, preview *admin.Previe
 		values.Set("to", to)
 	}
 
-	response, err := c.selection.request[admin.RedriveWarnings](ctx, http.MethodGet, "redrive-warnings", values)
+	response, err := c.request[admin.RedriveWarnings](ctx, http.MethodGet, "redrive-warnings", values)
 	if err != nil {
 		return []string{"The other consumers of the destination are not known: " + err.Error()}
 	}

@@ -98,7 +98,7 @@ func (c *PeekCommand) printGroups(ctx context.Context, streams Streams, w *admin
 		if read > 0 {
 			status.show("Read %d blocked groups", read)
 		}
-		page, err := c.selection.request[admin.BlockedGroupList](ctx, http.MethodGet, "blocked-groups", query.Values())
+		page, err := c.request[admin.BlockedGroupList](ctx, http.MethodGet, "blocked-groups", query.Values())
 		status.clear()
 		if err == nil {
 			read += len(page.Groups)

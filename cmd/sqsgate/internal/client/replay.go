@@ -135,7 +135,7 @@ func (c *ReplayCommand) previewReplay(ctx context.Context, streams Streams) (las
 	w := &admin.Walk{Query: c.query, Pin: true}
 	w.Query.BodyLimit = sampleBytes
 	fetch := func(query admin.MessageQuery) (*admin.ReplayPreview, error) {
-		return c.selection.request[admin.ReplayPreview](ctx, http.MethodGet, "replay-preview", c.values(query))
+		return c.request[admin.ReplayPreview](ctx, http.MethodGet, "replay-preview", c.values(query))
 	}
 	err = follow(streams, w, w.Pages(fetch), func(page *admin.ReplayPreview) error {
 		var out bytes.Buffer

@@ -69,9 +69,11 @@ func TestFinishedResultsAreReportedAfterAFailure(t *testing.T) {
 func TestUnfinishedBenchmarksReportNothing(t *testing.T) {
 	for _, one := range new(Command).benchmarks() {
 		dir := t.TempDir()
-		c := Command{Only: []string{one.name}, Repeat: 1, BacklogScale: 1,
+		c := Command{
+			Only: []string{one.name}, Repeat: 1, BacklogScale: 1,
 			Server: filepath.Join(dir, "missing"),
-			Report: filepath.Join(dir, "report.json")}
+			Report: filepath.Join(dir, "report.json"),
+		}
 
 		var out strings.Builder
 		err := c.Run(t.Context(), &cli.Streams{Out: &out})
