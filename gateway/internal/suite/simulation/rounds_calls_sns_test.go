@@ -2,6 +2,7 @@ package simulation_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -217,10 +218,15 @@ func subscriptionCalls(n roundNames) []roundCall {
 		filter := otherFilter(r.subscriptionOf(n.jobs))
 		subscription := declared.Subscription{Queue: n.jobs, Attributes: teststack.Attributes{sns.AttrFilterPolicy: filter}}
 		err := r.TryDeclare(teststack.Declarations{Topics: []declared.Topic{{Name: n.topic, Subscriptions: []declared.Subscription{subscription}}}})
-		if err == nil {
-			r.noteSubscriptionAttributes(r.subscriptionOf(n.jobs), sns.AttrFilterPolicy, filter)
+		if err != nil {
+			return err
 		}
-		return err
+		// A declaration only logs a change that the API would refuse, such as one more than a backlog can remember.
+		if r.SubscriptionStatus(n.topic, n.jobs).Attributes[sns.AttrFilterPolicy] != filter {
+			return errors.New("the declared filter was skipped")
+		}
+		r.noteSubscriptionAttributes(r.subscriptionOf(n.jobs), sns.AttrFilterPolicy, filter)
+		return nil
 	}}
 
 	return []roundCall{

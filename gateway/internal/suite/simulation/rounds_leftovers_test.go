@@ -21,6 +21,7 @@ func (r *round) checkLeftovers() {
 	}
 
 	r.checkCommits()
+	r.wantSoon(r.pastDenials)
 	r.checkSubscriptionEntries()
 
 	r.tearDown()
@@ -97,6 +98,17 @@ func (r *round) unusedConsumers() []string {
 		return []string{fmt.Sprintf("the topic of %s has %d consumers for %d users (it exists: %v)", r.jobs, got, r.users(log), topic != nil)}
 	}
 	return nil
+}
+
+// pastDenials lists the denials that have ended, and that a subscription still stores. Only a backlog needs them.
+func (r *round) pastDenials() (problems []string) {
+	for _, s := range r.subscriptions {
+		stored := r.CatalogEntry(entry.Subscription(s.topic, s.queue)).Attributes["YdbDenials"]
+		if strings.Contains(stored, `"until"`) {
+			problems = append(problems, fmt.Sprintf("the subscription of %s stores %s", s.queue, stored))
+		}
+	}
+	return problems
 }
 
 // checkSubscriptionEntries checks that a change of a subscription without a backlog stores no settings from long ago.
