@@ -24,6 +24,7 @@ import (
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/ydb"
+	"sqsgate/internal/ydb/inprocess"
 	"sqsgate/topicd"
 )
 
@@ -35,7 +36,7 @@ type server struct {
 	topics  Ydb_Topic_V1.TopicServiceClient
 	scheme  Ydb_Scheme_V1.SchemeServiceClient
 	control *topicd.Control
-	raw     *inprocgrpc.Channel // without the database in its calls
+	raw     inprocess.Channel // without the database in its calls
 }
 
 func newServer(t testing.TB) *server {
@@ -48,7 +49,7 @@ func newServerWith(t testing.TB, change func(*topicd.Options)) *server {
 	var o topicd.Options
 	change(&o)
 	s := testserver.Start(t, o)
-	raw := new(inprocgrpc.Channel)
+	raw := inprocess.Channel{Channel: new(inprocgrpc.Channel)} // It copies messages, as a network does.
 	s.Register(raw)
 	return &server{
 		t: t, control: s.Control, raw: raw,

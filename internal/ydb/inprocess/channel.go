@@ -2,12 +2,15 @@ package inprocess
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"reflect"
 	"runtime"
 
 	"github.com/fullstorydev/grpchan/inprocgrpc"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -16,6 +19,15 @@ type Channel struct{ *inprocgrpc.Channel }
 
 // NewChannel returns a channel without services.
 func NewChannel() Channel { return Channel{new(inprocgrpc.Channel).WithCloner(handOver{})} }
+
+// Invoke makes a unary call.
+func (c Channel) Invoke(ctx context.Context, method string, request, response any, opts ...grpc.CallOption) error {
+	err := c.Channel.Invoke(ctx, method, request, response, opts...)
+	if errors.Is(err, io.EOF) && ctx.Err() != nil { // inprocgrpc has discarded the response, because the call had ended.
+		return status.FromContextError(ctx.Err()).Err()
+	}
+	return err
+}
 
 // NewStream opens a stream, which the caller must cancel.
 func (c Channel) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {

@@ -1,10 +1,15 @@
 package inprocess
 
 import (
+	"context"
 	"sync"
 	"testing"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/health"
+	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
 )
@@ -50,4 +55,19 @@ func TestHandOverOneMessageToMany(t *testing.T) {
 		})
 	}
 	wg.Wait()
+}
+
+// The handler must finish before its caller begins to wait, which takes many calls.
+func TestCancelledCallReportsItsCancellation(t *testing.T) {
+	channel := NewChannel()
+	grpc_health_v1.RegisterHealthServer(channel, health.NewServer())
+	client := grpc_health_v1.NewHealthClient(channel)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+
+	for range 100_000 {
+		if _, err := client.Check(ctx, &grpc_health_v1.HealthCheckRequest{}); err != nil && status.Code(err) != codes.Canceled {
+			t.Fatalf("got %v, want the code Canceled", err)
+		}
+	}
 }
