@@ -2,6 +2,7 @@ package topics_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -26,8 +27,8 @@ func TestRecreatedTopicDoesNotSlowItsQueue(t *testing.T) {
 				subscribeNew(s, name)
 				testcheck.Elapse(time.Second)
 				publishEach(s, name, bodies...)
-				if got := s.Receive(name, shortPoll); len(got) != len(bodies) {
-					t.Errorf("%s: a short poll got %d messages, want %d", name, len(got), len(bodies))
+				if got := s.DrainNow(name); !slices.Equal(got, bodies) {
+					t.Errorf("%s: short polls got %q before an empty one, want %q", name, got, bodies)
 				}
 
 				began := time.Now()
