@@ -97,7 +97,7 @@ func TestSettingsSayWhatWillHappen(t *testing.T) {
 
 func TestSearchFindsWhatThePageShows(t *testing.T) {
 	t.Parallel()
-	s := serve(t, storage(t)...)
+	s := serveUpgraded(t, storage(t)...)
 	s.create("q", nil)
 	s.send("q", `{"city": "\u041c\u043e\u0441\u043a\u0432\u0430"}`)
 	s.writeToTopic("q", "events", "event", "ce:type", "paid", "__partition_key", "pk1")

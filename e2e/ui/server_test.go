@@ -34,6 +34,15 @@ func serve(t *testing.T, flags ...string) *server {
 	return serveAlone(t, testedBinary(), flags...)
 }
 
+// serveUpgraded is serve without a released gateway. It is for results that only the owner of a queue computes or shows.
+func serveUpgraded(t *testing.T, flags ...string) *server {
+	t.Helper()
+	if os.Getenv("GATEWAYS") == "released" {
+		return servePair(t, "two", flags)
+	}
+	return serve(t, flags...)
+}
+
 func serveAlone(t *testing.T, program string, flags ...string) *server {
 	t.Helper()
 	return start(t, program, append([]string{"serve", "--listen=127.0.0.1:0", "--admin-listen=127.0.0.1:0"}, flags...)...)

@@ -7,7 +7,7 @@ import (
 
 func TestWarningsOfDuplicatesAndAMissingDeadLetterQueue(t *testing.T) {
 	t.Parallel()
-	s := serve(t, storage(t)...)
+	s := serveUpgraded(t, storage(t)...)
 	s.create("dead.fifo", object{"FifoQueue": "true"})
 	s.create("orders.fifo", object{
 		"FifoQueue":                 "true",
