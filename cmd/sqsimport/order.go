@@ -102,12 +102,12 @@ func (m *move) beginOrderCheck(ctx context.Context) (*orderCheck, error) {
 
 // noteSend records the result of a message's sends. c may be nil.
 func (c *orderCheck) noteSend(d *delivery) {
-	if c == nil || (!d.confirmed && d.failure == nil) {
+	if c == nil || (!d.confirmed && !d.inDoubt) {
 		return
 	}
 
 	c.sends.Add(1)
-	if !d.confirmed && c.target.mayStillStore(d.failure) {
+	if !d.confirmed {
 		c.inDoubt.Store(true)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
@@ -27,12 +28,29 @@ func isRejection(err error) bool {
 type delivery struct {
 	message   types.Message
 	confirmed bool
-	// failure is the error of a send that may have stored the message, or nil.
-	failure   error
+	inDoubt   bool // an attempt that was not confirmed may have stored the message
 	rejection error
 }
 
 func (d *delivery) group() string { return d.message.Attributes["MessageGroupId"] }
+
+func (d *delivery) noteFailure(err error) { d.inDoubt = d.inDoubt || hasUnknownResult(err) }
+
+// watchAttempts notes the failures that the SDK hides by retrying a request.
+func (d *delivery) watchAttempts(o *sqs.Options) {
+	o.Retryer = watchingRetryer{o.Retryer, d}
+}
+
+type watchingRetryer struct {
+	aws.Retryer
+	delivery *delivery
+}
+
+// IsErrorRetryable is called after each failed attempt but the last.
+func (r watchingRetryer) IsErrorRetryable(err error) bool {
+	r.delivery.noteFailure(err)
+	return r.Retryer.IsErrorRetryable(err)
+}
 
 // send sends messages in order. It returns those that the target has confirmed, and keeps the others.
 func (m *move) send(ctx context.Context, messages []types.Message) (sent []types.Message, failure error) {
@@ -56,6 +74,9 @@ func (m *move) send(ctx context.Context, messages []types.Message) (sent []types
 				failure = m.sendAlone(ctx, d)
 			}
 			m.order.noteSend(d)
+			if d.inDoubt {
+				m.doubtful.Add(1)
+			}
 
 			if d.confirmed {
 				sent = append(sent, d.message)
@@ -69,31 +90,29 @@ func (m *move) send(ctx context.Context, messages []types.Message) (sent []types
 
 // sendAlone sends one message, and records the result in d. It returns an error that must end the move.
 func (m *move) sendAlone(ctx context.Context, d *delivery) error {
-	err := m.sendMessage(ctx, d.message)
+	err := m.sendMessage(ctx, d)
 	switch {
 	case err == nil:
 		d.confirmed = true
 	case isRejection(err):
 		d.rejection = err
 	default:
-		if !m.target.mayStillStore(d.failure) {
-			d.failure = err
-		}
+		d.noteFailure(err)
 		return err
 	}
 	return nil
 }
 
-func (m *move) sendMessage(ctx context.Context, message types.Message) error {
-	if encoding := message.Attributes["BodyEncoding"]; encoding != "" {
+func (m *move) sendMessage(ctx context.Context, d *delivery) error {
+	if encoding := d.message.Attributes["BodyEncoding"]; encoding != "" {
 		return fmt.Errorf("%w %.64q; consume it at the source", errEncoded, encoding)
 	}
 
-	e := m.entry(message)
+	e := m.entry(d.message)
 	_, err := m.target.SendMessage(ctx, &sqs.SendMessageInput{
 		QueueUrl: m.target.urls[m.name], MessageBody: e.MessageBody, MessageAttributes: e.MessageAttributes,
 		MessageGroupId: e.MessageGroupId, MessageDeduplicationId: e.MessageDeduplicationId, MessageSystemAttributes: e.MessageSystemAttributes,
-	}, asMigration)
+	}, asMigration, d.watchAttempts)
 
 	switch {
 	case m.fifo && e.MessageGroupId == nil && hasCode(err, "MissingParameter"):

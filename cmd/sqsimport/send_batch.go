@@ -103,13 +103,16 @@ func (m *move) sendBatch(ctx context.Context, batch []*delivery) error {
 	out, err := m.target.SendMessageBatch(ctx, in, asMigration, func(o *sqs.Options) { o.RetryMaxAttempts = 1 })
 	if err != nil {
 		for _, d := range batch {
-			d.failure = err
+			d.noteFailure(err)
 		}
 		return nil
 	}
 
 	for i, d := range batch {
 		d.confirmed = slices.ContainsFunc(out.Successful, func(r types.SendMessageBatchResultEntry) bool { return aws.ToString(r.Id) == *in.Entries[i].Id })
+		d.inDoubt = !d.confirmed && !slices.ContainsFunc(out.Failed, func(r types.BatchResultErrorEntry) bool {
+			return aws.ToString(r.Id) == *in.Entries[i].Id && (r.SenderFault || aws.ToString(r.Code) == "RequestThrottled")
+		})
 	}
 	for i, d := range batch {
 		overtakes := func(later *delivery) bool { return later.confirmed && later.group() == d.group() }
