@@ -34,6 +34,7 @@ var releasedLinks = []string{
 	"migrating.md#from-ydbs-own-sqs",
 	"monitoring.md#alerts-for-outages",
 	"monitoring.md#health",
+	"monitoring.md#topic-api-readers",
 	"monitoring.md#with-many-queues",
 	"operations.md",
 	"operations.md#a-full-disk",

@@ -74,10 +74,11 @@ func (g *embeddedGateway) checkReceiveOnly() {
 	}
 }
 
-// secondQueues are in the archives of release 0.10 and later. The topic of each has a copy for another queue.
-var secondQueues = []string{"stopped-copies@other", "killed-copies@other"}
+// secondQueues share the topic of another queue. That topic has a copy for the other queue, from release 0.10 on, or has
+// outlived its deletion, from 0.21 on.
+var secondQueues = []string{"stopped-copies@other", "killed-copies@other", "stopped-recreated@other", "killed-recreated@other"}
 
-// checkSecondQueues checks that those queues go on behind the copy. Call it after checkNewMessages, which sends one
+// checkSecondQueues checks that those queues get new messages. Call it after checkNewMessages, which sends one
 // message to each of their topics.
 func (g *embeddedGateway) checkSecondQueues(data releasedData) {
 	g.t.Helper()

@@ -79,6 +79,7 @@ var releases = []struct {
 	{commit: "fcfbfd46", level: 8, validHandles: true},
 	{commit: "589fc65c", level: 8, validHandles: true},
 	{commit: "69d86edf", level: 8, validHandles: true},
+	{commit: "78024eae", level: 8, validHandles: true},
 }
 
 // TestReleasedData serves a data directory that a released binary wrote. Virtual time starts when it

@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 apidiff=$(realpath "$1")
-release=69d86edf
+release=78024eae
 module=$(go list -m)
 
 # The manual shows these names of package codec, or needs them to call those that it shows. The others are the server's.

@@ -132,6 +132,7 @@ func (w *writer) fillAll(prefix string) {
 	w.fillBacklogs(prefix)
 	w.fillDefaultGroups(prefix)
 	w.fillCopies(prefix)
+	w.fillRecreated(prefix)
 	w.create(prefix+"-gone", object{})
 	w.send(prefix+"-gone", "deleted", object{})
 	w.call("DeleteQueue", prefix+"-gone", object{}, nil)
