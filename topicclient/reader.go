@@ -62,11 +62,14 @@ func OpenReader(ctx context.Context, opts ReaderOptions) (*Reader, error) {
 
 func (r *Reader) open(ctx context.Context, opts *ReaderOptions) error {
 	setup := consumerSetup{opts: opts, topic: r.topic}
-	consumer, err := setup.run(ctx)
+	topic, err := setup.run(ctx)
 	if err != nil {
 		return err
 	}
-	if consumer.GetReadFrom().GetSeconds() == opts.StartAt.Unix() { // Otherwise the consumer was added with another time.
+	if began := topicapi.ReaderBegan(topic, opts.Consumer); began.After(r.consumer.Added) {
+		r.consumer.Added = began
+	}
+	if topicapi.ConsumerOf(topic, opts.Consumer).GetReadFrom().GetSeconds() == opts.StartAt.Unix() { // Otherwise the consumer was added with another time.
 		r.startAt = opts.StartAt.Truncate(time.Millisecond) // Write times have milliseconds.
 	}
 

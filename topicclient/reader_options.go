@@ -9,6 +9,8 @@ import (
 
 	"github.com/ydb-platform/ydb-go-sdk/v3"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
+
+	topicapi "sqsgate/internal/ydb"
 )
 
 // ReaderOptions configures a [Reader].
@@ -72,7 +74,7 @@ func (o ReaderOptions) validate() error {
 		return errors.New("ReaderOptions.Topic is required")
 	case o.Consumer == "":
 		return errors.New("ReaderOptions.Consumer is required")
-	case o.Consumer == "ydb-sqs-consumer", o.Consumer == "sqsgate":
+	case topicapi.IsQueueConsumerName(o.Consumer):
 		return queueConsumerError(o.Consumer)
 	case o.KeepUnread < 0:
 		return errors.New("ReaderOptions.KeepUnread must not be negative")

@@ -23,11 +23,13 @@ type consumerSetup struct {
 	topic string // absolute
 	// triedAvailability means that the server has accepted an availability period. If the topic shows none, it was ignored.
 	triedAvailability bool
+	// mark has the attributes of a new consumer.
+	mark map[string]string
 }
 
-// run returns the consumer, once the topic has it and keeps its messages for long enough. Other Readers and gateways may
+// run returns the topic, once it has the consumer and keeps its messages for long enough. Other Readers and gateways may
 // alter the topic at the same time, so each step is planned from a new description.
-func (s *consumerSetup) run(ctx context.Context) (*Ydb_Topic.Consumer, error) {
+func (s *consumerSetup) run(ctx context.Context) (*Ydb_Topic.DescribeTopicResult, error) {
 	topics := topicapi.Borrow(s.opts.Driver).Topics()
 	var previous *Ydb_Topic.AlterTopicRequest
 	var alterErr error
@@ -36,9 +38,12 @@ func (s *consumerSetup) run(ctx context.Context) (*Ydb_Topic.Consumer, error) {
 		if err != nil {
 			return nil, err
 		}
-		change, err := s.nextChange(described)
+		change, err := s.nextChange(ctx, described)
+		if err != nil {
+			return nil, err
+		}
 		if change == nil {
-			return topicapi.ConsumerOf(described, s.opts.Consumer), err
+			return s.markBegin(ctx, described), nil
 		}
 
 		lostRace := topicapi.Conflict(alterErr) || topicapi.Retryable(alterErr)
@@ -58,7 +63,7 @@ func (s *consumerSetup) run(ctx context.Context) (*Ydb_Topic.Consumer, error) {
 }
 
 // nextChange returns the request that the topic needs next, or nil.
-func (s *consumerSetup) nextChange(topic *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
+func (s *consumerSetup) nextChange(ctx context.Context, topic *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
 	name, keep := s.opts.Consumer, s.opts.KeepUnread
 	period := durationpb.New(keep)
 	if period.GetNanos() > 0 { // YDB drops the fraction of a second.
@@ -74,12 +79,14 @@ func (s *consumerSetup) nextChange(topic *Ydb_Topic.DescribeTopicResult) (*Ydb_T
 	case consumer == nil && !s.opts.AddConsumer:
 		return nil, fmt.Errorf("the topic has no consumer %q; add it, or set ReaderOptions.AddConsumer", name)
 	case consumer == nil:
-		added := &Ydb_Topic.Consumer{Name: name, AvailabilityPeriod: period}
-		if s.opts.StartAt.Unix() > 0 {
-			added.ReadFrom = &timestamppb.Timestamp{Seconds: s.opts.StartAt.Unix()}
+		added := &Ydb_Topic.Consumer{
+			Name: name, AvailabilityPeriod: period, Attributes: s.newMark(ctx), ReadFrom: &timestamppb.Timestamp{Seconds: s.opts.StartAt.Unix()},
+		}
+		if topicapi.ReadFrom(added).IsZero() { // StartAt is not set, or so early that it would count as a mark.
+			added.ReadFrom = nil
 		}
 		change.AddConsumers = []*Ydb_Topic.Consumer{added}
-	case topicapi.AddedByGateway(consumer):
+	case topicapi.IsQueueConsumer(consumer):
 		return nil, queueConsumerError(name)
 	case keepsEnough:
 		return nil, nil
@@ -93,6 +100,47 @@ func (s *consumerSetup) nextChange(topic *Ydb_Topic.DescribeTopicResult) (*Ydb_T
 		change.SetRetentionPeriod = period
 	}
 	return change, nil
+}
+
+// newMark returns the attributes that record when a new consumer begins. They are nil if a partition does not respond.
+func (s *consumerSetup) newMark(ctx context.Context) map[string]string {
+	if s.mark != nil {
+		return s.mark // A repeated request must be equal, so that run recognizes a refusal.
+	}
+	ctx, cancel := context.WithTimeout(ctx, topicapi.ResponseTimeout)
+	defer cancel()
+	if d, err := s.describeWrites(ctx); err == nil {
+		s.mark = topicapi.ReaderMark(d)
+	}
+	return s.mark
+}
+
+// markBegin records that a consumer which was added without a mark gets every message from now on, and returns the topic.
+// A failure costs only duplicates, and the next Reader tries again.
+func (s *consumerSetup) markBegin(ctx context.Context, topic *Ydb_Topic.DescribeTopicResult) *Ydb_Topic.DescribeTopicResult {
+	name := s.opts.Consumer
+	hasReadFrom := topicapi.ConsumerOf(topic, name).GetReadFrom().GetSeconds() != 0
+	knowsBegin := !s.opts.Added.IsZero() || !topicapi.ReaderBegan(topic, name).IsZero()
+	if !s.opts.AddConsumer || hasReadFrom || knowsBegin {
+		return topic
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, topicapi.ResponseTimeout)
+	defer cancel()
+	d, err := s.describeWrites(ctx)
+	if err != nil {
+		return topic
+	}
+	change := &Ydb_Topic.AlterTopicRequest{Path: s.topic, AlterConsumers: []*Ydb_Topic.AlterConsumer{topicapi.MarkReaderBegin(d, name)}}
+	marked, err := topicapi.AlterTopic(ctx, topicapi.Borrow(s.opts.Driver).Topics(), change)
+	if err != nil {
+		return topic
+	}
+	return marked
+}
+
+func (s *consumerSetup) describeWrites(ctx context.Context) (*topicapi.Description, error) {
+	return topicapi.Describe(ctx, topicapi.Borrow(s.opts.Driver).Topics(), topicapi.DescribeRequest{Path: s.topic, Stats: true})
 }
 
 // explain returns the error for a change that has failed. cause is nil if others have undone it again and again.

@@ -96,6 +96,7 @@ func (b *Broker) consumerOptions(client Ydb_Topic_V1.TopicServiceClient) consume
 	o.Writers = b.Pool
 	o.Home = b.Homes
 	o.GroupsMoved = b.warnUnlessDrained
+	o.Loading = b.Catalog.NoteTaken
 	o.Resolve = b.resolveTarget
 	if b.Clustered() { // only then can another gateway change a retention period
 		o.Retention = b.Catalog.Retentions()

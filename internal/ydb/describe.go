@@ -245,7 +245,7 @@ func (d *Description) addConsumer(ctx context.Context, topics Ydb_Topic_V1.Topic
 		p.Committed = position.GetCommittedOffset()
 		p.Reader = position.GetReaderName()
 	}
-	d.ReadFrom = timeOrZero(result.GetConsumer().GetReadFrom().AsTime())
+	d.ReadFrom = ReadFrom(result.GetConsumer())
 	return nil
 }
 

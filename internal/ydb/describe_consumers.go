@@ -3,10 +3,14 @@ package ydb
 import (
 	"math"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	snsentry "sqsgate/internal/sns/entry"
 )
 
 // These are the field numbers of the consumer type in newer versions of Consumer (ydb_topic.proto@005b246b).
@@ -27,21 +31,105 @@ func ConsumerOf(topic *Ydb_Topic.DescribeTopicResult, name string) *Ydb_Topic.Co
 	return nil
 }
 
-// A gateway marks the consumers that it adds with this value of the only consumer attribute that YDB stores without
-// interpreting it. The value is "SQSG" as a 32-bit number. It must never be altered, because YDB resets the offsets of a
-// consumer whose version changes.
+// A Topic API reader cannot see the catalog, so the consumer itself says whether it is a queue's, and since when a reader
+// gets every message. YDB has no field for that. It keeps two values that can serve, and gateway/catalog/FORMAT.md lists
+// their uses:
+//
+//   - The attribute _version is any 32-bit number. It suits only a new consumer, because a change resets the offsets.
+//   - The setting read_from can change at any time. It skips nothing if it is older than YDB.
 const (
 	versionAttribute = "_version"
-	gatewayVersion   = "1397838663"
+	gatewayVersion   = "1397838663" // "SQSG"
+
+	// queueReadFrom is the read_from of a queue's consumer that no gateway has added, in Unix seconds. It lies in 1992.
+	// A reader's lower read_from is the topic's age at which that reader began. A higher one is a real time.
+	queueReadFrom = 700_000_000
 )
 
 // GatewayMark returns the attributes of a consumer that a gateway adds for a queue or an SNS topic.
 func GatewayMark() map[string]string { return map[string]string{versionAttribute: gatewayVersion} }
 
-// AddedByGateway reports whether a gateway has added c for a queue or an SNS topic, which would lose the messages that
-// anyone else commits with c. It misses the queues that were created before consumers were marked. c may be nil.
+// AddedByGateway reports whether c has the attributes of [GatewayMark]. c may be nil.
 func AddedByGateway(c *Ydb_Topic.Consumer) bool {
 	return c.GetAttributes()[versionAttribute] == gatewayVersion
+}
+
+// MarkQueue returns the change that marks an existing consumer as a queue's. It replaces the consumer's read_from.
+func MarkQueue(consumer string) *Ydb_Topic.AlterConsumer {
+	return &Ydb_Topic.AlterConsumer{Name: consumer, SetReadFrom: &timestamppb.Timestamp{Seconds: queueReadFrom}}
+}
+
+// IsQueueConsumer reports whether c has the name or a mark of a consumer of a queue or an SNS topic, which would lose the
+// messages that anyone else commits with c. c may be nil.
+func IsQueueConsumer(c *Ydb_Topic.Consumer) bool {
+	return IsQueueConsumerName(c.GetName()) || AddedByGateway(c) || c.GetReadFrom().GetSeconds() == queueReadFrom
+}
+
+// IsQueueConsumerName reports whether only queues and SNS topics have consumers of this name, which thus need no mark.
+func IsQueueConsumerName(name string) bool {
+	return name == "ydb-sqs-consumer" || name == "sqsgate" || snsentry.IsConsumer(name)
+}
+
+// ReadFrom returns the write time before which c skips messages. It is zero if the consumer's read_from is absent or a mark.
+func ReadFrom(c *Ydb_Topic.Consumer) time.Time {
+	if c.GetReadFrom().GetSeconds() <= queueReadFrom {
+		return time.Time{}
+	}
+	return c.GetReadFrom().AsTime()
+}
+
+// ReaderMark returns the attributes of a consumer that is about to be added to the topic d for a reader. They record that
+// the reader gets every message that is written after d. d must have statistics.
+func ReaderMark(d *Description) map[string]string {
+	return map[string]string{versionAttribute: strconv.FormatInt(secondAfterWrites(d), 10)}
+}
+
+// MarkReaderBegin returns the change which records that the reader of an existing consumer may miss the messages that d
+// describes, but gets all later ones. It replaces the consumer's read_from. d must have statistics.
+func MarkReaderBegin(d *Description, consumer string) *Ydb_Topic.AlterConsumer {
+	created, _ := CreationTime(TopicID(d.Topic.GetSelf()))
+	age := min(max(1, secondAfterWrites(d)-created.Unix()), queueReadFrom-1)
+	return &Ydb_Topic.AlterConsumer{Name: consumer, SetReadFrom: &timestamppb.Timestamp{Seconds: age}}
+}
+
+// secondAfterWrites returns a time on the server's clock, in Unix seconds, that is later than the write times of all
+// messages that the topic d has ever had. For a topic without any, it is the second of its creation.
+func secondAfterWrites(d *Description) int64 {
+	created, _ := CreationTime(TopicID(d.Topic.GetSelf()))
+	second := created.Unix()
+	for _, p := range d.Partitions {
+		switch {
+		case p.End == 0:
+		case p.LastWrite.IsZero():
+			return math.MaxUint32
+		default:
+			second = max(second, p.LastWrite.Unix()+1)
+		}
+	}
+	return second
+}
+
+// ReaderBegan returns the write time from which the reader of a consumer gets every message of the topic t. It is zero if
+// the consumer's marks do not tell.
+func ReaderBegan(t *Ydb_Topic.DescribeTopicResult, consumer string) time.Time {
+	c := ConsumerOf(t, consumer)
+	created, known := CreationTime(TopicID(t.GetSelf()))
+	if !known || IsQueueConsumer(c) {
+		return time.Time{}
+	}
+
+	added, _ := strconv.ParseInt(c.GetAttributes()[versionAttribute], 10, 64) // Anything but a time counts as no mark.
+	readFrom := c.GetReadFrom().GetSeconds()
+	var began int64
+	switch {
+	case readFrom > 0 && readFrom < queueReadFrom:
+		began = max(added, created.Unix()+readFrom)
+	case added < created.Unix():
+		return time.Time{}
+	default:
+		began = max(added, readFrom+1) // A reader's start time can have a fraction of a second, which read_from lacks.
+	}
+	return time.UnixMilli(max(1000*began, created.UnixMilli())) // An earlier topic at this path may have had the message.
 }
 
 // KeptUnread returns how long the topic is certain to keep the messages that a consumer has not committed.

@@ -72,9 +72,11 @@ func classify(method string, request any) (op schemaOperation, ok bool) {
 }
 
 // partOfDrop reports whether an AlterTopic request is part of deleting a consumer or a topic. The gateway sets
-// read_from only before it drops a topic.
+// read_from before it drops a topic. An operator's rare move of a reader looks the same.
 func partOfDrop(req *Ydb_Topic.AlterTopicRequest) bool {
-	stamps := slices.ContainsFunc(req.GetAlterConsumers(), func(c *Ydb_Topic.AlterConsumer) bool { return c.GetSetReadFrom() != nil })
+	stamps := slices.ContainsFunc(req.GetAlterConsumers(), func(c *Ydb_Topic.AlterConsumer) bool {
+		return c.GetSetReadFrom() != nil && c.GetSetReadFrom().GetSeconds() != queueReadFrom
+	})
 	return stamps || len(req.GetDropConsumers()) > 0
 }
 

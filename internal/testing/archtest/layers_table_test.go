@@ -135,7 +135,7 @@ var layers = []layer{
 	{"internal/uplot", nil, "a leaf"},
 	{"internal/version", nil, "a leaf"},
 	{"internal/yamlalias", nil, "a leaf"},
-	{"internal/ydb", []string{"internal/human", "internal/ondemand", "internal/repeats", "internal/retry", "internal/textfile", "internal/ydb/turns"}, "the one way to the Topic API"},
+	{"internal/ydb", []string{"internal/human", "internal/ondemand", "internal/repeats", "internal/retry", "internal/sns/entry", "internal/textfile", "internal/ydb/turns"}, "the one way to the Topic API"},
 	{"internal/ydb/cloud", nil, "a leaf"},
 	{"internal/ydb/inprocess", nil, "a leaf"},
 	{"internal/ydb/turns", nil, "a leaf"},
