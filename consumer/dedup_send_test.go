@@ -130,6 +130,8 @@ func TestRetryBehindTheFormerOwnersWriteIsDropped(t *testing.T) {
 	}
 }
 
+// If a send times out but is stored, its deduplication window begins when the gateway learns that, which can be up to
+// a minute later.
 func TestRetryAfterAnUnknownOutcome(t *testing.T) {
 	testsize.Slow(t)
 	t.Run("gets the position of a loaded message", func(t *testing.T) {

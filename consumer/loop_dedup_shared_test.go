@@ -158,6 +158,9 @@ func TestSharedIDsAreTrimmedOnlyOnceExpired(t *testing.T) {
 	})
 }
 
+// A known cost: a busy queue is reloaded before workers have received the first five minutes after a split. Each child
+// can then keep its own copy of the earlier IDs, which takes about 9 MiB at the default message rate, and can delay
+// receives and the next restart.
 func TestBusyChildrenCopyTheIDsOfAnUnservedAncestor(t *testing.T) {
 	testsize.Long(t)
 	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {

@@ -65,6 +65,7 @@ func TestExpiryIsFinal(t *testing.T) {
 }
 
 // A dead letter that arrives after a raise is subject to the new period only.
+// A known limit: if it expires between two raises, the second can bring it back.
 func TestRaisedRetentionAppliesToLaterDeadLetters(t *testing.T) {
 	bubble(t, 1, func(_ *testing.T, s *stack) {
 		s.write(0, plain("first")...)

@@ -159,8 +159,9 @@ func (h *closedHistory) compare() {
 	}
 }
 
-// isDocumented reports whether edge case C7 permits a count: "The messages that the gateway has not read count as
-// visible, even delayed ones". Without a snapshot, the count reads the failures and the deleted messages behind them.
+// isDocumented reports whether edge case C2 permits a count: "All unread messages count as visible", even delayed
+// ones. Without loading the queue, a count reads up to 2,000 messages or 1 MiB of a partition, and can be a minute
+// old. Without a snapshot, the count reads the failures and the deleted messages behind them.
 func (h *closedHistory) isDocumented(got, want consumer.Counts) bool {
 	unread := want.Delayed - got.Delayed
 	return h.crashed && unread > 0 && got.Visible == want.Visible+unread && got.InFlight == want.InFlight

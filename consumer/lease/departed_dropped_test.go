@@ -2,6 +2,8 @@ package lease
 
 import "testing"
 
+// Known limits: a replay sends a duplicate that was purged before the gateway read it, and a search lists one until
+// the gateway has read its original.
 func TestDroppedRunsAreAdmitted(t *testing.T) {
 	var d departed
 	d.add(span{10, 11})

@@ -189,6 +189,8 @@ func TestWrongClaimDoesNotSpreadToAnotherEntry(t *testing.T) {
 	}
 }
 
+// A known limit: if other gateways complete and delete the queue while its creator stalls, the creator can leave a
+// topic behind, which then counts as another application's.
 func TestResumedCreationOwnsItsTopic(t *testing.T) {
 	onProfiles(t, func(t *testing.T, s *server) {
 		s.leaveClaim("q")

@@ -68,6 +68,8 @@ func createRepublished(s *teststack.Stack, names ...string) {
 	}
 }
 
+// A known limit: if one of the gateways crashes or loses YDB during its call, the loop can stay until an operator
+// deletes a subscription.
 func TestConcurrentCallsThroughTwoGatewaysLeaveNoLoop(t *testing.T) {
 	t.Parallel()
 	for name, links := range map[string][2]link{

@@ -160,6 +160,10 @@ func deliverUntilSplit(s *teststack.Stack, t *testing.T, limit time.Duration, to
 }
 
 // The queue has just split, so a new owner must search the parent for what its predecessor has written.
+// Known limits: the retry of a failed delivery can write a second copy if the queue has meanwhile been recreated, has
+// been unreachable for a minute, has gained partitions without a split, or has lost a split partition to retention.
+// A frozen gateway can also write one when it resumes after a takeover, if changed settings have since sent that
+// message to the dead-letter queue instead of the queue, or the reverse.
 func TestRestartSearchesOnlyWhatWasInDoubt(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()

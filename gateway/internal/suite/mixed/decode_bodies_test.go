@@ -178,6 +178,8 @@ func wantBatches(t *testing.T, s *teststack.Stack, queue string, lengths []int, 
 	}
 }
 
+// If the decompressed messages do not fit into a response, the receive of the excess is undone. A retry with the same
+// ReceiveRequestAttemptId then counts as a new receive.
 func TestDecodedResponseKeepsItsLimits(t *testing.T) {
 	t.Parallel()
 	records, forms := quotes(t, 7, 100<<10)

@@ -14,6 +14,8 @@ func sendWithID(s *teststack.Stack, queueURL, body, group, id string) {
 	s.Call("SendMessage", object{"QueueUrl": queueURL, "MessageBody": body, "MessageGroupId": group, "MessageDeduplicationId": id})
 }
 
+// A known limit: if a writer without a producer ID copies the __sqs_ items, the queue takes its message for an SQS
+// send, and compares its ID with those of other sends.
 func TestWritersOwnIDWinsOverCopiedItems(t *testing.T) {
 	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		q := s.CreateQueue("q.fifo", object{"FifoQueue": "true", "DeduplicationScope": "messageGroup"})
