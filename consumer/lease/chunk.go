@@ -57,20 +57,22 @@ const (
 // record is the state of one loaded message. What most messages never need
 // (deadlines, receive counts) is in a node.
 type record struct {
-	time  uint64 // when it was sent, ms << 8 | flags | status
-	group uint32 // the message group, which standard queues call the tenant; 0 = none
-	links        // neighbours in the group or subqueue; a delayed standard message stores its due time here
-	node  uint32 // 0 = none
+	packed uint64 // when it was sent, ms << 8 | flags | status; only the methods below use it
+	group  uint32 // the message group, which standard queues call the tenant; 0 = none
+	links         // neighbours in the group or subqueue; a delayed standard message stores its due time here
+	node   uint32 // 0 = none
 }
 
-func (r *record) status() status { return status(r.time & statusMask) }
+func (r *record) status() status { return status(r.packed & statusMask) }
 
-func (r *record) is(f flag) bool { return r.time&uint64(f) != 0 }
+func (r *record) setStatus(s status) { r.packed = r.packed&^statusMask | uint64(s) }
+
+func (r *record) is(f flag) bool { return r.packed&uint64(f) != 0 }
 
 func (r *record) set(f flag, on bool) {
-	r.time &^= uint64(f)
+	r.packed &^= uint64(f)
 	if on {
-		r.time |= uint64(f)
+		r.packed |= uint64(f)
 	}
 }
 
@@ -79,7 +81,10 @@ func (r *record) due() int64 { return int64(r.next) | int64(r.prev)<<32 }
 
 func (r *record) setDue(ms int64) { r.next, r.prev = uint32(ms), uint32(ms>>32) }
 
-func (r *record) sent() int64 { return int64(r.time >> 8) }
+func (r *record) sent() int64 { return int64(r.packed >> 8) }
+
+// setSent begins a new record, so it clears the flags and the status.
+func (r *record) setSent(ms int64) { r.packed = uint64(ms) << 8 }
 
 // chunk holds the records of 64 consecutive offsets. Each mask has one bit per offset.
 type chunk struct {

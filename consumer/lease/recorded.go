@@ -64,11 +64,9 @@ func (m *Machine) loadRecorded(run delayRun) bool {
 	if m.needsIDs() || pastRetention || beforeCutoff {
 		return false
 	}
-	counted := m.counted // Counted must still describe the last message that the caller loaded.
-	m.passing = false    // Avoid recursion: the loop in skip handles the next message.
+	m.passing = false // Avoid recursion: the loop in skip handles the next message.
 	m.load(Message{Offset: m.cursor, WriteTime: run.sent, Delay: -1, Group: m.ahead.delays.groups[run.group]}, fromJournal)
 	m.passing = true
-	m.counted = counted
 	return true
 }
 
