@@ -36,6 +36,21 @@ func (r repeatedSends) apply(m *lease.Machine, partition int64, msg *lease.Messa
 	}
 }
 
+// takeKeyOfRepeatedWrite serves the opposite direction: it gives a send the key of the write that it repeats, if that write's
+// ID is in effect. That key proves the group, so nothing is read. A send without a key has been cleared by a purge.
+func takeKeyOfRepeatedWrite(m *lease.Machine, msg *lease.Message, asWrite dedup.Key) {
+	isAccepted := msg.Offset < m.CheckedUpTo()
+	if asWrite == (dedup.Key{}) || msg.Deduplication == (dedup.Key{}) || isAccepted {
+		return
+	}
+
+	write := *msg
+	write.Deduplication = asWrite
+	if _, _, found := m.Original(&write); found {
+		*msg = write
+	}
+}
+
 // originalOf returns the message that would make msg a duplicate if it had the given key.
 func originalOf(m *lease.Machine, partition int64, msg lease.Message, key dedup.Key) (dedup.Position, bool) {
 	msg.Deduplication = key

@@ -42,8 +42,21 @@ func (l library) sendWithID(group, id, body string) {
 
 func TestWriteThatRepeatsASendOfItsGroupIsADuplicate(t *testing.T) {
 	t.Parallel()
+	testRepetition(t, library.sendWithID, library.writeWithID)
+}
+
+func TestSendThatRepeatsAWriteOfItsGroupIsADuplicate(t *testing.T) {
+	t.Parallel()
+	testRepetition(t, library.writeWithID, library.sendWithID)
+}
+
+// storeWithID stores a message through one of the two APIs.
+type storeWithID func(l library, group, id, body string)
+
+func testRepetition(t *testing.T, store, repeat storeWithID) {
+	t.Helper()
 	sent := map[string][]string{"a": {"sent"}}
-	// Each step says whether it has received the send.
+	// Each step says whether it has received the original.
 	for name, between := range map[string]func(*testing.T, *library) bool{
 		"nothing": func(*testing.T, *library) bool { return false },
 		"receive": func(_ *testing.T, l *library) bool {
@@ -70,16 +83,16 @@ func TestWriteThatRepeatsASendOfItsGroupIsADuplicate(t *testing.T) {
 		for _, scope := range []string{"queue", "messageGroup"} {
 			t.Run(name+"/"+scope, func(t *testing.T) {
 				runLibrary(t, teststack.Options{}, topicclient.Zstd, object{"DeduplicationScope": scope}, func(t *testing.T, l library) {
-					l.sendWithID("a", "1", "sent")
+					store(l, "a", "1", "sent")
 					want := map[string][]string{"a": {"sent", "five minutes later"}, "b": {"other group"}}
 					if between(t, &l) {
 						want["a"] = want["a"][1:]
 					}
 
 					l.writeWithID("b", "1", "other group")
-					l.writeWithID("a", "1", "repetition")
+					repeat(l, "a", "1", "repetition")
 					testcheck.Elapse(5 * time.Minute)
-					l.writeWithID("a", "1", "five minutes later")
+					repeat(l, "a", "1", "five minutes later")
 					l.wantByGroup(want)
 				})
 			})
@@ -87,15 +100,69 @@ func TestWriteThatRepeatsASendOfItsGroupIsADuplicate(t *testing.T) {
 	}
 }
 
-func TestWriteAfterAPurgeRepeatsNoSend(t *testing.T) {
+// bothDirections calls test for a send that a write repeats, and for a write that a send repeats.
+func bothDirections(test func(store, repeat storeWithID)) {
+	test(library.sendWithID, library.writeWithID)
+	test(library.writeWithID, library.sendWithID)
+}
+
+func TestPurgeClearsAnIDForTheOtherAPI(t *testing.T) {
 	t.Parallel()
-	runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(_ *testing.T, l library) {
-		l.sendWithID("a", "1", "purged")
-		testcheck.Elapse(time.Second)
-		l.Call("PurgeQueue", object{"QueueUrl": l.url})
-		testcheck.Elapse(time.Second)
+	bothDirections(func(store, repeat storeWithID) {
+		runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(_ *testing.T, l library) {
+			store(l, "a", "1", "purged")
+			testcheck.Elapse(time.Second)
+			l.Receive(l.url, nil)
+			l.Call("PurgeQueue", object{"QueueUrl": l.url})
+			testcheck.Elapse(time.Second)
+			repeat(l, "a", "1", "stored again")
+			l.wantByGroup(map[string][]string{"a": {"stored again"}})
+		})
+	})
+}
+
+// The originals are loaded first, so that each repetition is looked up in another partition's state.
+func TestRepetitionThroughTheOtherAPIIsDroppedInEveryPartition(t *testing.T) {
+	t.Parallel()
+	bothDirections(func(store, repeat storeWithID) {
+		runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+			for generation := range 3 {
+				want := map[string][]string{}
+				for i := range 12 {
+					group := fmt.Sprint("customer-", i)
+					store(l, group, fmt.Sprint(generation, "-", i), "original")
+					want[group] = []string{"original"}
+				}
+				l.wantByGroup(want)
+
+				l.Stack = l.Restart(t, l.server)
+				testcheck.Must(t, l.Control.Split(libraryTopic, int64(generation)))
+				testcheck.Elapse(time.Minute)
+				for i := range 12 {
+					repeat(l, fmt.Sprint("customer-", i), fmt.Sprint(generation, "-", i), "repetition")
+				}
+				l.wantByGroup(map[string][]string{})
+			}
+		})
+	})
+}
+
+func TestSendRepeatsAWriteForEveryQueueOfTheTopicButOnlyInItsGroup(t *testing.T) {
+	t.Parallel()
+	runLibrary(t, teststack.Options{}, topicclient.Uncompressed, object{}, func(_ *testing.T, l library) {
+		second, subscriber := l, l
+		second.url = l.CreateQueue(libraryQueue+"@billing.fifo", object{"FifoQueue": "true"})
+		subscriber.url = l.CreateQueue("audit.fifo", object{"FifoQueue": "true"})
+		l.SubscribeRaw(l.CreateSNSTopic("feed.fifo", teststack.Attributes{"YdbTopic": libraryQueue}), "audit.fifo")
+
 		l.writeWithID("a", "1", "written")
-		l.wantByGroup(map[string][]string{"a": {"written"}})
+		l.writeWithID("a", "2", "written")
+		l.sendWithID("a", "1", "repetition")
+		second.sendWithID("a", "1", "repetition")
+		l.sendWithID("b", "2", "other group")
+		for _, reader := range []library{l, second, subscriber} {
+			reader.wantByGroup(map[string][]string{"a": {"written", "written"}, "b": {"other group"}})
+		}
 	})
 }
 
