@@ -5,162 +5,127 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicreader"
+	"sqsgate/internal/retry"
 )
 
-// fetchedOverhead is the memory that the SDK takes for a message, besides its data and metadata.
-const fetchedOverhead = 700
+// The pause after a handler's failure doubles from the first value to the last.
+const (
+	firstRetryPause = 100 * time.Millisecond
+	lastRetryPause  = 30 * time.Second
+)
 
 // assignment is a partition, from when the server gives it to a Reader until the Reader loses it. The mutex of the inbox
 // guards its fields.
 type assignment struct {
 	id, partition int64           // id is the server's ID of the partition session
-	ctx           context.Context //nolint:containedctx // It is the SDK's, and ends with the assignment. It is nil until the start is confirmed.
-	lost          bool
+	ctx           context.Context //nolint:containedctx // It ends with the assignment, and interrupts the work for it.
+	cancel        context.CancelFunc
+
+	start
+	prepared bool // start is set
+	started  bool // the server has the confirmation
+	ended    bool // the partition has split, and has sent its last message
+	endAsked bool // the server has the request for the offset of that end
+	stopping bool // the server has asked for the partition, and sends no more messages
 
 	// Each of these offsets is that of the first message that has not reached the stage.
-	received, finished, committed int64
-	// endAtStart is where the partition ended when it was assigned.
-	endAtStart int64
-	// owedSince is when the wait for the next acknowledgement of a commit began.
-	owedSince time.Time
+	received, finished, commitSent, committed int64
+	commitSentAt                              time.Time
 
-	inSDK    []int     // the sizes of the received messages that the SDK still holds
-	queue    []fetched // the unfinished messages
-	bytes    int       // the sum of the sizes in queue
-	progress int64     // the memory of all finished messages
-	toCommit []fetched // finished messages whose commit is not sent yet
+	queue []fetched // the unfinished messages
+	bytes int       // the sum of their encoded sizes
 	// claimed is the number of messages at the start of queue that the application is working on.
-	claimed   int
-	claimedAt time.Time
-	// interrupt ends the context of the handler that has the claimed messages. It is nil if there is none to end.
-	interrupt context.CancelCauseFunc
-	// decoded has the results for the first messages of queue, because the SDK's data can be read only once. Only the
-	// goroutine that has claimed the messages uses it, without the mutex.
-	decoded []decoded
-	// truncated means that the messages after queue were discarded. Only a new session brings them again.
-	truncated bool
+	claimed int
+	turn    int64 // the number of the last claim, among those of all partitions
+	// attemptedAt is when the first message was first claimed. It is zero if it has not been.
+	attemptedAt time.Time
+	failures    int // consecutive ones of the handler
+	retryAt     time.Time
 
-	failures int // consecutive ones of the handler
-	retryAt  time.Time
+	// suspects is the number of messages at the start of queue among which the handler has reported a bad one.
+	suspects int
+	// batchLimit limits the messages of a claim while a bad message is sought, and afterwards. It is 0 for no limit.
+	batchLimit int
+	// badOffset is that of the bad message for which the partition waits, if blocked is set.
+	badOffset int64
+	blocked   bool
 
-	stopping      bool // the server has asked for the partition
-	stopDelivered bool // the SDK has taken that request from its buffer
-
-	// children are set once the partition has split, and all its messages are received.
-	children []int64
-	// after has the assignments that must be complete before the application gets a message of this one.
-	after []*assignment
-}
-
-// fetched is a message in the buffer.
-type fetched struct {
-	stored *topicreader.Message
-	size   int // of the stored data and the metadata
-	chunk  *chunk
-}
-
-// chunk is the messages of one read from the SDK. They can be committed in one call.
-type chunk struct {
-	batch       *topicreader.Batch // without its messages
-	count       int
-	firstOffset int64
-	arrived     time.Time
-	progress    int64 // that of the assignment at the arrival
-}
-
-// decoded is the result of [Consumer.Decode].
-type decoded struct {
-	message Received
-	err     error
+	// These fields are explained in flow.go.
+	overflowedAt time.Time
+	held, shed   bool
 }
 
 func (a *assignment) memory() int64 { return int64(a.bytes) + int64(len(a.queue))*fetchedOverhead }
 
-// ended reports whether the partition has split, and has sent its last message.
-func (a *assignment) ended() bool { return len(a.children) > 0 }
+func (a *assignment) lost() bool { return a.ctx.Err() != nil }
+
+// receiving reports whether the server may send more messages.
+func (a *assignment) receiving() bool { return a.started && !a.ended && !a.stopping }
 
 // owesCommit reports whether the server has yet to acknowledge the commit of a finished message.
-func (a *assignment) owesCommit() bool { return !a.lost && a.committed < a.finished }
+func (a *assignment) owesCommit() bool { return a.started && a.committed < a.finished }
 
-// complete reports whether a split partition and its ancestors are committed to their ends.
-func (a *assignment) complete() bool {
-	return a.ended() && a.committed >= max(a.received, a.endAtStart) && !a.blocked()
-}
+// settled reports whether all messages in the buffer are finished and committed.
+func (a *assignment) settled() bool { return len(a.queue) == 0 && !a.owesCommit() }
 
-// blocked reports whether an ancestor is incomplete. That keeps each group in order. It also delays the first commit,
-// for which some versions of YDB would end the session.
-func (a *assignment) blocked() bool {
-	if len(a.after) > 0 {
-		a.after = slices.DeleteFunc(a.after, (*assignment).complete)
+func (a *assignment) add(entries ...fetched) {
+	for i := range entries {
+		a.bytes += len(entries[i].encoded)
+		a.received = entries[i].offset + 1
 	}
-	return len(a.after) > 0
+	a.queue = append(a.queue, entries...)
 }
 
-// exhausted reports whether only a new session can make progress in the partition. Either messages were discarded, or
-// the server has skipped the last messages of a split partition, which must be committed before its children.
-func (a *assignment) exhausted() bool {
-	if len(a.queue) > 0 || a.stopping || a.blocked() {
-		return false
+// release frees the memory of entries that leave the queue.
+func (a *assignment) release(entries []fetched) {
+	for i := range entries {
+		a.bytes -= len(entries[i].encoded)
 	}
-	return a.truncated || a.endsWithGap()
+	clear(entries)
 }
 
-// endsWithGap reports whether a split partition is committed up to messages that were removed, or are older than the
-// consumer's start time.
-func (a *assignment) endsWithGap() bool {
-	return a.ended() && a.received <= a.committed && a.committed < a.endAtStart
-}
-
-// follow makes a new assignment wait for its ancestors among the others.
-func (a *assignment) follow(others []*assignment) {
-	// If a partition was split while it was empty, its children can be assigned before the server names them.
-	mayBeAncestor := func(partition int64) bool {
-		return partition < a.partition && !slices.ContainsFunc(others, func(other *assignment) bool {
-			return other.partition == partition && (other.endAtStart > 0 || other.received > 0 || other.ended())
-		})
-	}
-	for _, other := range others {
-		if slices.Contains(other.children, a.partition) {
-			a.after = []*assignment{other}
-			return
-		}
-		if slices.ContainsFunc(other.children, mayBeAncestor) {
-			a.after = append(a.after, other)
-		}
-	}
-}
-
-// orphaned reports whether the assignment waits for one that the Reader has lost. The server normally takes it away too.
-func (a *assignment) orphaned() bool {
-	return !a.stopping && a.blocked() && slices.ContainsFunc(a.after, func(ancestor *assignment) bool { return ancestor.lost })
-}
-
-// truncate discards the messages that exceed the given memory, but keeps the first one and those that are claimed.
-func (a *assignment) truncate(memory int64) {
-	for len(a.queue) > max(1, a.claimed) && a.memory() > memory {
-		last := len(a.queue) - 1
-		a.bytes -= a.queue[last].size
-		a.queue[last] = fetched{}
-		a.queue = a.queue[:last]
-		a.truncated = true
+// truncate discards all but the given number of messages, and those that are claimed. Only a partition that is
+// stopping may lose messages, because no later one must be committed.
+func (a *assignment) truncate(keep int) {
+	keep = max(keep, a.claimed)
+	if keep < len(a.queue) {
+		a.release(a.queue[keep:])
+		a.queue = slices.Clone(a.queue[:keep])
 	}
 }
 
 // finish moves the first count messages on to be committed.
 func (a *assignment) finish(count int) {
-	if !a.owesCommit() {
-		a.owedSince = time.Now()
-	}
-	done := a.queue[:count]
-	for _, e := range done {
-		a.bytes -= e.size
-		a.progress += int64(e.size) + fetchedOverhead
-	}
-	a.finished = done[count-1].stored.Offset + 1
-	a.toCommit = append(a.toCommit, done...)
-	clear(done)
+	a.finished = a.queue[count-1].offset + 1
+	a.position = a.finished
+	a.release(a.queue[:count])
 	a.queue = a.queue[count:]
-	a.decoded = slices.Delete(a.decoded, 0, count)
+	if len(a.queue) == 0 {
+		a.queue = nil
+		a.overflowedAt = time.Time{}
+	}
+	a.attemptedAt = time.Time{}
 	a.failures = 0
+	a.blocked = false
+
+	// The batches grow only gradually after a bad message, because bad messages often come together.
+	a.suspects = max(0, a.suspects-count)
+	a.batchLimit *= 2
+	if a.suspects > 0 {
+		a.divide(a.suspects)
+	} else if a.batchLimit > len(a.queue) {
+		a.batchLimit = 0
+	}
+}
+
+// divide makes the next batch the first half of the messages among which one is bad.
+func (a *assignment) divide(suspects int) {
+	a.suspects = suspects
+	a.batchLimit = max(1, suspects/2)
+}
+
+// pause delays the next attempt.
+func (a *assignment) pause() {
+	a.retryAt = time.Now().Add(retry.Backoff{First: firstRetryPause, Last: lastRetryPause}.After(a.failures))
+	a.failures++
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"iter"
 	"time"
+
+	"sqsgate/codec"
 )
 
 // BatchOptions says when a batch is complete. A batch has at least one message.
@@ -19,7 +21,8 @@ type BatchOptions struct {
 	MaxBytes int
 
 	// MaxWait is how long a message may wait in the Reader for its batch to fill. By default, a batch has the messages
-	// that have already arrived. A full buffer or a split also ends the wait.
+	// that have already arrived. A split also ends the wait, and so does a buffer that is full, or of which the
+	// partition has an eighth, or 4 MiB.
 	MaxWait time.Duration
 }
 
@@ -45,13 +48,14 @@ func (o BatchOptions) validate() error {
 // [ErrUndecodable]. A loop that continues skips that message. After any other error, such as that of ctx, the sequence
 // ends. Outages are retried.
 //
-// The application may keep and rearrange a batch. A message that the same Reader yields again shares its body and its
-// attributes with the first delivery.
+// The partitions take turns to begin a batch. The application may keep and rearrange a batch. A message that the same
+// Reader yields again can share its body with the first delivery.
 func (r *Reader) Batches(ctx context.Context, opts BatchOptions) iter.Seq2[[]Received, error] {
 	opts = opts.withDefaults()
 	return func(yield func([]Received, error) bool) {
+		defer r.inbox.beginLoop()()
 		var b batch
-		defer func() { r.settle(&b, abandoned) }()
+		defer func() { r.settle(ctx, &b, abandoned) }()
 
 		err := opts.validate()
 		for err == nil {
@@ -59,13 +63,13 @@ func (r *Reader) Batches(ctx context.Context, opts BatchOptions) iter.Seq2[[]Rec
 			if c, err = r.inbox.awaitClaim(ctx, opts, true); err != nil {
 				break
 			}
-			for found := true; found && r.fill(&b, c, opts); {
+			for found := true; found && r.fill(ctx, &b, c, opts); {
 				c, found = r.inbox.claimMore(opts.MaxMessages - len(b.messages))
 			}
 			if len(b.messages) > 0 && !yield(b.messages, b.err) {
 				return
 			}
-			r.settle(&b, finished)
+			r.settle(ctx, &b, b.success())
 		}
 		yield(nil, readingError(ctx, err))
 	}
@@ -95,50 +99,101 @@ func readingError(ctx context.Context, err error) error {
 type batch struct {
 	claims   []claim
 	messages []Received
+	first    Received // as it was before the application got the messages
 	bytes    int
-	err      error // why its only message cannot be decoded
+	err      error        // why its only message cannot be decoded
+	record   codec.Record // reused for each message
 }
 
-// fill decodes the messages of a claim into a batch, and reports whether the batch has room for more.
-func (r *Reader) fill(b *batch, first claim, opts BatchOptions) (hasRoom bool) {
-	b.claims = append(b.claims, first)
+// success returns the result of a batch that the application has passed.
+func (b *batch) success() batchResult {
+	if b.err != nil {
+		return skipped
+	}
+	return finished
+}
+
+// fill decodes the messages of a claim into a batch, and reports whether the batch has room for more. The buffer keeps only
+// the stored bytes, so every attempt decodes them again.
+func (r *Reader) fill(ctx context.Context, b *batch, next claim, opts BatchOptions) (hasRoom bool) {
+	b.claims = append(b.claims, next)
 	c := &b.claims[len(b.claims)-1]
-	for ; c.used < len(c.entries); c.used++ {
-		stored := c.entries[c.used].stored
-		if c.used == len(c.decoded) {
-			m, err := r.consumer.Decode(stored)
-			c.decoded = append(c.decoded, decoded{m, err})
+	r.loadPosition(ctx, c)
+	for ; c.used < len(c.entries) && !c.positionFailed; c.used++ {
+		e := &c.entries[c.used]
+		if e.encoded == nil || e.offset < c.stored || e.writtenAt < c.readFrom { // The server finds that time only roughly.
+			continue
 		}
-		if stored.WrittenAt.Before(r.startAt) { // The server finds that time only roughly.
+		m, err := r.decode(&b.record, c.assignment, e)
+		if m.MaySkip {
 			continue
 		}
 
-		next := &c.decoded[c.used]
-		size := next.message.size()
-		if len(b.messages) > 0 && (b.err != nil || next.err != nil || b.bytes+size > opts.MaxBytes) {
+		size := m.size()
+		if len(b.messages) > 0 && (b.err != nil || err != nil || b.bytes+size > opts.MaxBytes) {
 			return false
 		}
 		if b.messages == nil {
 			b.messages = make([]Received, 0, min(len(c.entries), 1+opts.MaxBytes/max(1, size)))
+			b.first = m
 		}
-		b.messages = append(b.messages, next.message)
+		b.messages = append(b.messages, m)
 		b.bytes += size
-		b.err = next.err
+		b.err = err
+		c.stored = e.offset + 1
 	}
 	return len(b.messages) < opts.MaxMessages && b.err == nil
 }
 
+// decode converts a buffered message. It leaves out the content of a copy that the consumer may skip.
+func (r *Reader) decode(record *codec.Record, a *assignment, e *fetched) (Received, error) {
+	m := Received{Partition: a.partition, Offset: e.offset, WrittenAt: time.UnixMilli(e.writtenAt).UTC()}
+	seqNo, err := e.unpack(record)
+	a.consumer.markCopy(&m, *record, r.topic, seqNo)
+	if err == nil && !m.MaySkip {
+		m.Message, err = r.contentOf(*record)
+	}
+	if err != nil {
+		err = undecodable(&m, r.topic, err)
+	}
+	return m, err
+}
+
+func (r *Reader) contentOf(record codec.Record) (_ Message, err error) {
+	if record.Codec == codec.Envelope {
+		return messageOf(record, nil)
+	}
+	body := record.Data
+	if record.Codec != codec.Raw {
+		if body, err = r.decoder.Decompress(body, codec.Encodings{}.Name(record.Codec)); err != nil {
+			return Message{}, err
+		}
+	}
+	return messageOf(codec.Record{ProducerID: record.ProducerID, Metadata: record.Metadata}, body)
+}
+
 // settle records the outcome of a batch, and empties it.
-func (r *Reader) settle(b *batch, result batchResult) {
-	switch {
-	case result == failed:
+func (r *Reader) settle(ctx context.Context, b *batch, result batchResult) {
+	for i := range b.claims {
+		c := &b.claims[i]
+		if result == skipped && c.partition == b.first.Partition {
+			c.stored = b.first.Offset
+		}
+		if result >= skipped {
+			r.storePosition(ctx, c)
+		}
+	}
+
+	switch result {
+	case abandoned:
+	case failed, divided, blocked:
 		r.counters.failures.Add(1)
-	case result == finished && b.err != nil:
+	case skipped:
 		r.counters.skipped.Add(1)
-	case result == finished:
+	case finished:
 		r.counters.handled.Add(int64(len(b.messages)))
 		r.counters.bytes.Add(int64(b.bytes))
 	}
-	r.inbox.settle(b.claims, result)
-	*b = batch{claims: b.claims[:0]}
+	r.inbox.settle(b, result)
+	*b = batch{claims: b.claims[:0], record: b.record}
 }

@@ -113,12 +113,12 @@ func TestBatchIsCommittedOnlyWhenTheLoopContinues(t *testing.T) {
 				}
 			}
 		}
-		if s := r.Stats(); s.Handled != 2 || s.Lag < 2*time.Second || s.BufferedBytes == 0 {
+		if s := r.Stats(); s.Handled != 2 || s.Lag < 2*time.Second || s.BufferedBytes < 300 || s.BufferedBytes > 400 {
 			t.Errorf("got the statistics %+v", s)
 		}
 		registry := prometheus.NewPedanticRegistry()
 		testcheck.Must(t, registry.Register(metrics.NewReaderCollector(r)))
-		for name, want := range map[string]float64{"messages_total": 2, "handled_bytes_total": 2, "partitions": 1, "buffered_bytes": 3 * 701, "lag_seconds": r.Stats().Lag.Seconds()} {
+		for name, want := range map[string]float64{"messages_total": 2, "handled_bytes_total": 2, "partitions": 1, "buffered_bytes": float64(r.Stats().BufferedBytes), "lag_seconds": r.Stats().Lag.Seconds()} {
 			if got := testcheck.MetricSum(t, registry, "sqsgate_topicclient_reader_"+name); got != want {
 				t.Errorf("the metric %s is %v, want %v", name, got, want)
 			}
@@ -128,10 +128,9 @@ func TestBatchIsCommittedOnlyWhenTheLoopContinues(t *testing.T) {
 	})
 }
 
-// Reads from the SDK have up to 512 messages, which are committed together if they are all finished.
 func TestLargeBatchesCommitExactlyWhatIsFinished(t *testing.T) {
 	t.Parallel()
-	testcheck.AroundBatchSize(t, 512, func(t *testing.T, size int) {
+	testcheck.AroundBatchSize(t, 1000, func(t *testing.T, size int) {
 		runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
 			e.fill(1, 2*size+3, 1)
 			r := e.open(topicclient.ReaderOptions{})
@@ -155,16 +154,17 @@ func TestReaderUsesTheDecodersOfItsOptions(t *testing.T) {
 	t.Parallel()
 	runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
 		testserver.Write(t, e.Conn, eventsTopic, 0, "", codec.Record{Codec: 10001, Data: []byte("custom")})
-		decoder := topicoptions.WithAddDecoder(10001, func(r io.Reader) (io.Reader, error) { return io.LimitReader(r, 3), nil })
-		e.wantUnread(topicclient.ReaderOptions{SDK: []topicoptions.ReaderOption{decoder}}, "cus")
+		decoder := func(r io.Reader) (io.Reader, error) { return io.LimitReader(r, 3), nil }
+		e.wantUnread(topicclient.ReaderOptions{Decoders: map[int32]codec.NewReader{10001: decoder}}, "cus")
+		e.wantRefused(topicclient.ReaderOptions{Decoders: map[int32]codec.NewReader{codec.Zstd: decoder}}, "not a custom one")
 	})
 }
 
-func TestCommitsKeepUpInSpiteOfTheSDKsSynchronousMode(t *testing.T) {
+func TestCommitsKeepUpWithADistantServer(t *testing.T) {
 	t.Parallel()
 	runEvents(t, topicd.Options{Latency: 100 * time.Millisecond}, 1, func(t *testing.T, e events) {
 		e.fill(1, 200, 1)
-		r := e.open(topicclient.ReaderOptions{SDK: []topicoptions.ReaderOption{topicoptions.WithReaderCommitMode(topicoptions.CommitModeSync)}})
+		r := e.open(topicclient.ReaderOptions{})
 		for m, err := range r.Messages(e.within(time.Minute)) {
 			testcheck.Must(t, err)
 			testcheck.Sleep(time.Millisecond)

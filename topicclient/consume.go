@@ -9,22 +9,31 @@ import (
 	"time"
 )
 
-// The pause after a handler's failure doubles from the first value to the last.
-const (
-	firstRetryPause = 100 * time.Millisecond
-	lastRetryPause  = 30 * time.Second
-)
+// stopTimeout is how long the running handlers may go on after the context of Consume has ended.
+const stopTimeout = 30 * time.Second
+
+// ErrBadMessage is what a handler of [Reader.Consume] wraps in its error if the batch has a message that it can never handle,
+// such as one that violates a constraint. It need not know which one. Do not use it for an outage.
+var ErrBadMessage = errors.New("the batch has a bad message")
 
 // ConsumeOptions configures [Reader.Consume].
 type ConsumeOptions struct {
 	// Handler gets a batch of one partition. It is required. If it returns nil, the batch is committed. After an error, it
 	// gets the same messages again, perhaps with later ones, after a pause that grows from 0.1 to 30 seconds. It may keep and
-	// rearrange the batch, but a retry has the same bodies and attribute maps, so it must not change those. A panic is not
-	// recovered.
+	// rearrange the batch, but a retry can have the same bodies, so it must not change those. A panic is not recovered.
 	//
-	// Its context ends with that of Consume, or when the Reader has lost the partition. It also ends if the call has taken ten
-	// minutes, and a handover or a reconnection waits for it. That limit doubles each time.
+	// After an error that matches [ErrBadMessage], it gets the batch in halves, without a pause, until the bad message is
+	// alone. The messages before that one are committed. No other error divides a batch or skips a message.
+	//
+	// Its context ends 30 seconds after that of Consume, or when the Reader has lost the partition. A handover of the
+	// partition waits for the call, so give the handler's own calls a deadline.
 	Handler func(ctx context.Context, batch []Received) error
+
+	// BadMessage is called for a message for which Handler has returned [ErrBadMessage] in a batch of its own, with that error.
+	// It returns nil to skip the message, typically after it has stored it elsewhere. After an error, Handler gets the
+	// message again. Without BadMessage, the partition waits, and Handler gets the message again and again; the log and
+	// [Reader.Stats] then name it.
+	BadMessage func(ctx context.Context, m Received, err error) error
 
 	// Undecodable is called instead of Handler for a message that cannot be decoded, with the message's position and an
 	// error that matches [ErrUndecodable]. It returns nil to skip the message, and is retried like Handler. Without it,
@@ -55,8 +64,8 @@ func (o ConsumeOptions) validate() error {
 }
 
 // Consume runs a handler for the batches of several partitions at once. Each partition has one batch at a time, and the
-// partitions of a split wait for their parent, so each group stays in order. A failing handler holds up only its own
-// partition, and those that it has split into.
+// partitions of a split wait for their parent, so each group stays in order. A slow, failing or hanging handler holds up
+// only its own partition, and those that it has split into, within the limit of ReaderOptions.BufferBytes.
 //
 // Consume retries outages, and returns nil once ctx has ended and the running handlers have returned. After a crash or a
 // reconnection, recently committed messages can come again.
@@ -65,15 +74,19 @@ func (r *Reader) Consume(ctx context.Context, opts ConsumeOptions) error {
 	if err := opts.validate(); err != nil {
 		return readingError(ctx, err)
 	}
-	r.inbox.setConcurrency(opts.Concurrency)
-	defer r.inbox.setConcurrency(0)
+	defer r.inbox.beginLoop()()
 
 	dispatching, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
+	handling, interrupt := context.WithCancel(context.WithoutCancel(ctx))
+	defer interrupt()
 	var handlers sync.WaitGroup
 	slots := make(chan struct{}, opts.Concurrency)
-	for dispatching.Err() == nil {
-		slots <- struct{}{}
+	for {
+		select {
+		case slots <- struct{}{}:
+		case <-dispatching.Done():
+		}
 		c, err := r.inbox.awaitClaim(dispatching, opts.Batch, false)
 		if err != nil {
 			stop(err)
@@ -81,9 +94,10 @@ func (r *Reader) Consume(ctx context.Context, opts ConsumeOptions) error {
 		}
 		handlers.Go(func() {
 			defer func() { <-slots }()
-			r.handle(ctx, c, &opts, stop)
+			r.handle(handling, c, &opts, stop)
 		})
 	}
+	defer time.AfterFunc(stopTimeout, interrupt).Stop()
 	handlers.Wait()
 
 	if cause := context.Cause(dispatching); !errors.Is(cause, context.Cause(ctx)) {
@@ -94,33 +108,55 @@ func (r *Reader) Consume(ctx context.Context, opts ConsumeOptions) error {
 
 // handle passes one batch to the application. It calls stop if Consume must end.
 func (r *Reader) handle(ctx context.Context, c claim, opts *ConsumeOptions, stop func(error)) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(c.ctx, func() { cancel(nil) })()
-	r.inbox.allowInterrupt(c, cancel)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(c.ctx, cancel)()
 
 	var b batch
 	result := abandoned
-	defer func() { r.settle(&b, result) }()
-	r.fill(&b, c, opts.Batch)
-
-	var err error
-	switch {
-	case len(b.messages) == 0:
-	case b.err == nil:
-		err = opts.Handler(ctx, b.messages)
-	case opts.Undecodable != nil:
-		err = opts.Undecodable(ctx, b.messages[0], b.err)
-	default:
+	defer func() { r.settle(ctx, &b, result) }()
+	r.fill(ctx, &b, c, opts.Batch)
+	if b.err != nil && opts.Undecodable == nil {
 		stop(b.err)
 		return
 	}
 
+	result, err := opts.call(ctx, &b)
 	if err == nil {
-		result = finished
-	} else if ctx.Err() == nil || errors.Is(context.Cause(ctx), errInterrupted) {
-		result = failed
-		r.warn("the handler has failed; its partition waits for a retry",
-			slog.Int64("partition", c.partition), slog.Int64("offset", c.entries[0].stored.Offset), slog.Any("error", errors.Join(err, context.Cause(ctx))))
+		return
 	}
+	if ctx.Err() != nil {
+		result = abandoned
+		return
+	}
+	message := "the handler has failed; its partition waits for a retry"
+	if result == blocked {
+		message = "the message is bad; its partition waits until it is handled or skipped"
+	}
+	r.warn(message, slog.Int64("partition", c.partition), slog.Int64("offset", b.first.Offset), slog.Any("error", err))
+}
+
+// call runs the application's functions for a batch. It returns an error if the partition has to wait.
+func (o *ConsumeOptions) call(ctx context.Context, b *batch) (batchResult, error) {
+	if len(b.messages) == 0 {
+		return finished, nil
+	}
+	skip, cause := o.Undecodable, b.err
+	if cause == nil {
+		skip, cause = o.BadMessage, o.Handler(ctx, b.messages)
+		switch {
+		case cause == nil:
+			return finished, nil
+		case !errors.Is(cause, ErrBadMessage) || ctx.Err() != nil:
+			return failed, cause
+		case len(b.messages) > 1:
+			return divided, nil
+		case skip == nil:
+			return blocked, cause
+		}
+	}
+	if err := skip(ctx, b.first, cause); err != nil {
+		return blocked, err
+	}
+	return skipped, nil
 }

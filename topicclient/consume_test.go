@@ -4,17 +4,13 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
-	"weak"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
-	"github.com/ydb-platform/ydb-go-sdk/v3/trace"
 
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicclient"
@@ -123,7 +119,7 @@ func TestFailingHandlerHoldsUpOnlyItsPartition(t *testing.T) {
 		if s := r.Stats(); s.Failures < 10 || s.Failures > 20 || s.BufferedBytes > buffer || s.Lag < 2*time.Minute {
 			t.Errorf("got the statistics %+v", s)
 		}
-		if !log.Has(errSinkDown.Error()) || !log.Has("have filled the buffer") {
+		if !log.Has(errSinkDown.Error()) || log.Has("filled the buffer") {
 			t.Errorf("got the log %s", log.String())
 		}
 
@@ -133,43 +129,7 @@ func TestFailingHandlerHoldsUpOnlyItsPartition(t *testing.T) {
 	})
 }
 
-// Each partition keeps its first message, which must not keep the others of the same response alive.
-func TestDiscardedMessagesLeaveTheHeap(t *testing.T) {
-	t.Parallel()
-	runEvents(t, topicd.Options{}, 9, func(t *testing.T, e events) {
-		const buffer, size = 200_000, 10_000
-		e.fill(8, 30, size)
-		bodies := make(chan weak.Pointer[byte], 8*30)
-		watch := topicoptions.WithReaderTrace(trace.Topic{OnReaderReceiveGRPCMessage: func(info trace.TopicReaderReceiveGRPCMessageInfo) {
-			for _, data := range info.Message.GetReadResponse().GetPartitionData() {
-				for _, batch := range data.GetBatches() {
-					for _, m := range batch.GetMessageData() {
-						bodies <- weak.Make(&m.GetData()[0])
-					}
-				}
-			}
-		}})
-		r := e.open(topicclient.ReaderOptions{BufferBytes: buffer, SDK: []topicoptions.ReaderOption{watch}})
-		e.consume(r, topicclient.ConsumeOptions{
-			Batch:   topicclient.BatchOptions{MaxMessages: 1},
-			Handler: func(context.Context, []topicclient.Received) error { return errSinkDown },
-		})
-		testcheck.Elapse(5 * time.Minute)
-
-		runtime.GC()
-		received, alive := len(bodies), 0
-		for range received {
-			if (<-bodies).Value() != nil {
-				alive += size
-			}
-		}
-		if received != cap(bodies) || alive > 2*buffer {
-			t.Errorf("%d messages were received, and %d bytes of them are in memory; want %d, and at most %d", received, alive, cap(bodies), 2*buffer)
-		}
-	})
-}
-
-func TestHangingHandlerHoldsUpOtherPartitionsForAMinuteAtMost(t *testing.T) {
+func TestHangingHandlerHoldsUpNoOtherPartition(t *testing.T) {
 	t.Parallel()
 	runEvents(t, topicd.Options{}, 2, func(t *testing.T, e events) {
 		var done tally
@@ -184,35 +144,9 @@ func TestHangingHandlerHoldsUpOtherPartitionsForAMinuteAtMost(t *testing.T) {
 		testcheck.Elapse(time.Second)
 		e.fill(1, 199, 10_000)
 		e.write(1, "other")
-		testcheck.Elapse(65 * time.Second)
+		testcheck.Elapse(time.Second)
 		done.wantEachOnce(t, 1)
 		testcheck.Elapse(2 * time.Minute)
-		done.wantEachOnce(t, 201)
-	})
-}
-
-// The failing partition loses messages from the buffer, so the session must be replaced while another handler hangs.
-func TestHangingHandlerIsInterruptedForANewSession(t *testing.T) {
-	t.Parallel()
-	runEvents(t, topicd.Options{}, 3, func(t *testing.T, e events) {
-		var done tally
-		mended := time.Now().Add(20 * time.Second)
-		e.consume(e.open(topicclient.ReaderOptions{BufferBytes: 200_000}), topicclient.ConsumeOptions{Handler: func(ctx context.Context, batch []topicclient.Received) error {
-			if batch[0].Partition == 2 {
-				<-ctx.Done()
-				return ctx.Err()
-			}
-			if time.Now().Before(mended) {
-				return errSinkDown
-			}
-			done.add(batch...)
-			return nil
-		}})
-		e.write(2, "hangs")
-		e.fill(1, 200, 10_000)
-		testcheck.Elapse(time.Minute)
-		e.write(1, "other")
-		testcheck.Elapse(10 * time.Minute)
 		done.wantEachOnce(t, 201)
 	})
 }
@@ -249,7 +183,7 @@ func TestPartitionsWithLargeBatchesTakeTurnsInOneSession(t *testing.T) {
 // Discarding messages would gain nothing here, because the other partitions are empty, or have only old messages.
 func TestSlowPartitionBesideIdleOnesIsNotReadAgainAndAgain(t *testing.T) {
 	t.Parallel()
-	for old, want := range []int64{0, 1} {
+	for old := range 2 {
 		runEvents(t, topicd.Options{}, 2, func(t *testing.T, e events) {
 			e.write(1, slices.Repeat([]string{"old"}, old)...)
 			testcheck.Elapse(time.Minute)
@@ -259,8 +193,8 @@ func TestSlowPartitionBesideIdleOnesIsNotReadAgainAndAgain(t *testing.T) {
 			e.fill(1, 200, 4000)
 			testcheck.Elapse(210 * time.Second)
 			done.wantEachOnce(t, 200)
-			if got := r.Stats().Reconnects; got != want {
-				t.Errorf("with %d old messages, got %d reconnects, want %d", old, got, want)
+			if got := r.Stats().Reconnects; got != 0 {
+				t.Errorf("with %d old messages, got %d reconnects, want none", old, got)
 			}
 		})
 	}

@@ -23,10 +23,10 @@ var (
 	// ErrGroupStopped means that an earlier asynchronous message of the group has failed. See [Writer.Resume].
 	ErrGroupStopped = errors.New("the group is stopped until Resume is called, because an earlier message has failed")
 
-	// ErrClosed means that [Writer.Close] was called.
-	ErrClosed = errors.New("the writer is closed")
+	// ErrClosed means that [Writer.Close] or [Reader.Close] was called.
+	ErrClosed = errors.New("the writer or the reader is closed")
 
-	// ErrDriverClosed means that WriterOptions.Driver was closed.
+	// ErrDriverClosed means that the driver of a Writer or a Reader was closed.
 	ErrDriverClosed = topicapi.ErrDriverClosed
 )
 

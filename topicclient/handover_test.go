@@ -70,36 +70,29 @@ func TestHandoverWaitsForTheRunningHandler(t *testing.T) {
 	})
 }
 
-// While a handover waits, the reader cannot start the partitions of a split.
-func TestHandoverInterruptsALongCallWithGrowingPatience(t *testing.T) {
+func TestHandoverOfAHangingPartitionHoldsUpNoOther(t *testing.T) {
 	t.Parallel()
-	runEvents(t, topicd.Options{}, 2, func(t *testing.T, e events) {
+	inReaderProfiles(t, 3, func(t *testing.T, e events) {
 		var done tally
-		r := e.open(topicclient.ReaderOptions{})
-		e.consume(r, topicclient.ConsumeOptions{Handler: func(ctx context.Context, batch []topicclient.Received) error {
+		opts := topicclient.ConsumeOptions{Handler: func(ctx context.Context, batch []topicclient.Received) error {
 			if batch[0].Partition == 0 && !retry.Wait(ctx, 15*time.Minute, nil) {
 				return ctx.Err()
 			}
 			done.add(batch...)
 			return nil
-		}})
-		rebalance := func() {
-			testcheck.Elapse(time.Second)
-			testcheck.Must(t, e.Control.Rebalance(eventsTopic, "analytics"))
-		}
+		}}
+		e.consume(e.open(topicclient.ReaderOptions{}), opts)
 		e.write(0, "slow")
-		rebalance()
+		testcheck.Elapse(time.Second)
+		e.consume(e.open(topicclient.ReaderOptions{}), opts)
+		testcheck.Must(t, e.Control.Rebalance(eventsTopic, "analytics"))
 		e.split(1)
-		e.write(2, "other")
-		testcheck.Elapse(11 * time.Minute)
-		done.wantEachOnce(t, 1)
-
-		rebalance()
-		testcheck.Elapse(15 * time.Minute)
+		e.write(2, "moved")
+		e.write(3, "child")
+		testcheck.Elapse(2 * time.Second)
 		done.wantEachOnce(t, 2)
-		if got := r.Stats().Failures; got != 1 {
-			t.Errorf("got %d failures, want 1", got)
-		}
+		testcheck.Elapse(time.Hour)
+		done.wantEachOnce(t, 3)
 	})
 }
 
@@ -115,7 +108,7 @@ func TestHandoverOfAChildRepeatsNothing(t *testing.T) {
 		r := e.open(topicclient.ReaderOptions{})
 		e.consume(r, opts)
 		testcheck.Elapse(5 * time.Second)
-		for range 10 { // The SDK takes the server's requests in a random order.
+		for range 10 {
 			e.write(1, "b", "c")
 			e.write(2, "d")
 			testcheck.Elapse(time.Second / 2)

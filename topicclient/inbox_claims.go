@@ -1,23 +1,30 @@
 package topicclient
 
 import (
+	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"sqsgate/internal/retry"
 )
 
-// turnTime is how long one partition is served before the others.
-const turnTime = 100 * time.Millisecond
+// forever is the length of a wait that only a change ends.
+const forever = 24 * time.Hour
 
 // claim is the first messages of one partition, while the application has them. Every claim must be settled.
 type claim struct {
 	*assignment
 	entries []fetched
-	// used is the number of entries that are part of the batch.
+	// used is the number of entries that are part of the batch, including those that the application does not get.
 	used int
+	// stored is the position that the application has stored once it has handled the batch; see [Positions].
+	stored int64
+	// positionFailed means that the position could not be loaded or stored, so the claim fails whatever becomes of its batch.
+	positionFailed bool
 }
+
+// end returns the offset after the used entries.
+func (c *claim) end() int64 { return c.entries[c.used-1].offset + 1 }
 
 // batchResult is what became of a batch.
 type batchResult int
@@ -25,6 +32,9 @@ type batchResult int
 const (
 	abandoned batchResult = iota // The application gets it again at once.
 	failed                       // The application gets it again after a pause.
+	divided                      // It has a bad message, so the application gets its first half at once.
+	blocked                      // It is a bad message, which the application gets again after a pause.
+	skipped                      // It is a bad or undecodable message, and is committed.
 	finished                     // It is committed.
 )
 
@@ -34,103 +44,100 @@ func (in *inbox) awaitClaim(ctx context.Context, opts BatchOptions, mixed bool) 
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	for {
-		if err := ctx.Err(); err != nil {
+		if err := cmp.Or(ctx.Err(), in.err); err != nil {
 			return claim{}, err
-		}
-		if in.err != nil {
-			return claim{}, in.err
 		}
 		now := time.Now()
 		a, wait := in.due(now, opts, mixed)
 		if a != nil {
-			in.rotate(now, a)
-			return in.claim(a, opts.MaxMessages), nil
+			return in.claim(now, a, opts.MaxMessages), nil
 		}
 
 		changed := in.nextChange()
+		in.idle = true
 		in.mu.Unlock()
 		retry.Wait(ctx, wait, changed)
 		in.mu.Lock()
+		in.idle = false
 	}
-}
-
-// due returns the assignment with which the next batch begins, or else how long to wait if nothing changes.
-func (in *inbox) due(now time.Time, opts BatchOptions, mixed bool) (first *assignment, wait time.Duration) {
-	wait = 24 * time.Hour
-	var count, bytes int
-	for _, a := range in.assigned {
-		if !in.claimable(a) {
-			continue
-		}
-		if pause := a.retryAt.Sub(now); a.failures > 0 && pause > 0 {
-			wait = min(wait, pause)
-			continue
-		}
-		if first == nil || !mixed {
-			first = a
-			count, bytes = 0, 0
-		}
-		count += len(a.queue)
-		bytes += a.bytes
-
-		left := opts.MaxWait - now.Sub(a.queue[0].chunk.arrived)
-		canGrow := in.memory < in.limit && !a.truncated && (!a.ended() || len(a.inSDK) > 0)
-		if count >= opts.MaxMessages || bytes >= opts.MaxBytes || left <= 0 || !canGrow {
-			return first, 0
-		}
-		wait = min(wait, left)
-	}
-	return nil, wait
-}
-
-func (in *inbox) claimable(a *assignment) bool {
-	if len(a.queue) == 0 || a.stopping || in.restarting {
-		return false
-	}
-	return !in.busy[a.partition] && !a.blocked() && a.ctx.Err() == nil
-}
-
-// rotate puts an assignment last, once it has had its turn.
-func (in *inbox) rotate(now time.Time, a *assignment) {
-	if now.Sub(in.rotated) >= turnTime {
-		in.rotated = now
-		next := slices.Index(in.assigned, a) + 1
-		in.assigned = slices.Concat(in.assigned[next:], in.assigned[:next])
-	}
-}
-
-func (in *inbox) claim(a *assignment, maxMessages int) claim {
-	a.claimed = min(len(a.queue), maxMessages)
-	a.claimedAt = time.Now()
-	in.busy[a.partition] = true
-	return claim{assignment: a, entries: a.queue[:a.claimed]}
 }
 
 // claimMore claims the messages of another partition for a mixed batch, if there are any.
 func (in *inbox) claimMore(maxMessages int) (_ claim, found bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if a := in.find(in.claimable); a != nil {
-		return in.claim(a, maxMessages), true
+	now := time.Now()
+	if a, _ := in.due(now, BatchOptions{}, true); a != nil {
+		return in.claim(now, a, maxMessages), true
 	}
 	return claim{}, false
 }
 
+// due returns the assignment with which the next batch begins, or else how long to wait if nothing changes. The
+// partition whose last turn is longest ago goes first.
+func (in *inbox) due(now time.Time, opts BatchOptions, mixed bool) (first *assignment, wait time.Duration) {
+	wait = forever
+	full := opts.MaxWait > 0 && in.full()
+	var anyDue bool
+	var count, bytes int
+	for _, a := range in.assigned {
+		if len(a.queue) == 0 || in.busy[a.partition] || (a.stopping && !a.held) {
+			continue
+		}
+		if a.failures > 0 && a.retryAt.After(now) {
+			wait = min(wait, a.retryAt.Sub(now))
+			continue
+		}
+		if !mixed {
+			count, bytes = 0, 0
+		}
+		count += len(a.queue)
+		bytes += a.bytes
+
+		left := opts.MaxWait - now.Sub(a.queue[0].arrived)
+		wait = min(wait, left)
+		canGrow := !full && a.receiving() && a.memory() < in.window && a.attemptedAt.IsZero() && a.batchLimit == 0
+		isDue := count >= opts.MaxMessages || bytes >= opts.MaxBytes || left <= 0 || !canGrow
+		anyDue = anyDue || isDue
+		if (isDue || mixed) && (first == nil || a.turn < first.turn) {
+			first = a
+		}
+	}
+	if !anyDue {
+		return nil, wait
+	}
+	return first, 0
+}
+
+func (in *inbox) claim(now time.Time, a *assignment, maxMessages int) claim {
+	in.turns++
+	in.busy[a.partition] = true
+	a.turn = in.turns
+	a.claimed = min(len(a.queue), maxMessages, cmp.Or(a.batchLimit, maxMessages))
+	a.attemptedAt = cmp.Or(a.attemptedAt, now)
+	return claim{assignment: a, entries: a.queue[:a.claimed], stored: a.position}
+}
+
 // settle ends the claims of a batch.
-func (in *inbox) settle(claims []claim, result batchResult) {
+func (in *inbox) settle(b *batch, result batchResult) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	for _, c := range claims {
+	for _, c := range b.claims {
 		c.claimed = 0
-		c.interrupt = nil
 		delete(in.busy, c.partition)
 		switch {
-		case c.lost:
-		case result == finished && c.used > 0:
-			in.resize(c.assignment, func() { c.finish(c.used) })
-		case result == failed:
-			c.retryAt = time.Now().Add(retry.Backoff{First: firstRetryPause, Last: lastRetryPause}.After(c.failures))
-			c.failures++
+		case c.lost():
+		case c.positionFailed, result == failed:
+			c.pause()
+		case result == divided:
+			c.divide(c.used)
+		case result == blocked:
+			c.blocked = true
+			c.badOffset = b.first.Offset
+			c.divide(c.used)
+			c.pause()
+		case result >= skipped && c.used > 0:
+			c.finish(c.used)
 		}
 	}
 	in.notify()

@@ -2,42 +2,38 @@ package topicclient
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
+	"sync"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
+	"sqsgate/codec"
 	topicapi "sqsgate/internal/ydb"
 )
-
-var errReaderClosed = errors.New("the reader is closed")
 
 // Reader reads, decodes and commits the messages of a topic. Run only one of [Reader.Batches], [Reader.Messages] and
 // [Reader.Consume] at a time. Its other methods are safe for concurrent use.
 //
 // When another Reader of the consumer needs a partition, this one hands it over as soon as the application has finished
-// the partition's current batch, and the server has stored the commit.
+// the partition's current batch, and the server has stored the commit. Before YDB 26.1, a slow partition may finish its
+// buffered messages first.
 type Reader struct {
-	consumer Consumer
-	topic    string    // absolute
-	startAt  time.Time // earlier messages are committed, but not delivered
-	log      *slog.Logger
+	consumer  Consumer
+	topics    Ydb_Topic_V1.TopicServiceClient
+	topic     string    // absolute
+	startAt   time.Time // ReaderOptions.StartAt, if this Reader has added the consumer
+	positions Positions
+	decoder   *codec.Decoder
+	log       *slog.Logger
 
 	inbox    *inbox
 	counters readerCounters
 
-	*sessionLoop // The pointer keeps Reader comparable, which is part of its API.
-}
-
-// sessionLoop controls the goroutine that opens a Reader's read sessions.
-type sessionLoop struct {
-	sdkOptions []topicoptions.ReaderOption
-
-	stop    func()
-	stopped chan struct{} // closed when run has returned
+	goroutines sync.WaitGroup // those that a session does not wait for
+	stop       func()
+	stopped    chan struct{} // closed when all goroutines have ended
 }
 
 // OpenReader returns a Reader for an existing topic. If the database is unavailable, it waits until ctx ends.
@@ -47,12 +43,20 @@ func OpenReader(ctx context.Context, opts ReaderOptions) (*Reader, error) {
 	if err := opts.validate(); err != nil {
 		return nil, fmt.Errorf("topicclient: %w", err)
 	}
+	decoder, err := opts.newDecoder()
+	if err != nil {
+		return nil, fmt.Errorf("topicclient: %w", err)
+	}
+	topic := absolute(opts.Driver, opts.Topic)
 	r := &Reader{
-		consumer:    Consumer{Driver: opts.Driver, Name: opts.Consumer, Added: opts.Added},
-		topic:       absolute(opts.Driver, opts.Topic),
-		log:         opts.Logger,
-		inbox:       newInbox(opts.BufferBytes),
-		sessionLoop: &sessionLoop{sdkOptions: slices.Clone(opts.SDK), stopped: make(chan struct{})},
+		consumer:  Consumer{Driver: opts.Driver, Name: opts.Consumer, Added: opts.Added},
+		topics:    topicapi.Borrow(opts.Driver).Topics(),
+		topic:     topic,
+		positions: opts.Positions,
+		decoder:   decoder,
+		log:       opts.Logger.With(slog.String("topic", topic), slog.String("consumer", opts.Consumer)),
+		inbox:     newInbox(opts.BufferBytes),
+		stopped:   make(chan struct{}),
 	}
 	if err := r.open(ctx, &opts); err != nil {
 		return nil, fmt.Errorf("topicclient: opening %s: %w", r.topic, withContextError(ctx, err))
@@ -62,42 +66,35 @@ func OpenReader(ctx context.Context, opts ReaderOptions) (*Reader, error) {
 
 func (r *Reader) open(ctx context.Context, opts *ReaderOptions) error {
 	setup := consumerSetup{opts: opts, topic: r.topic}
-	topic, err := setup.run(ctx)
-	if err != nil {
+	if _, err := setup.run(ctx); err != nil {
 		return err
 	}
-	if began := topicapi.ReaderBegan(topic, opts.Consumer); began.After(r.consumer.Added) {
-		r.consumer.Added = began
-	}
-	if topicapi.ConsumerOf(topic, opts.Consumer).GetReadFrom().GetSeconds() == opts.StartAt.Unix() { // Otherwise the consumer was added with another time.
-		r.startAt = opts.StartAt.Truncate(time.Millisecond) // Write times have milliseconds.
+	if setup.added {
+		r.startAt = opts.StartAt
 	}
 
-	session, err := r.startSession()
-	if err != nil {
-		return err
-	}
 	running, stop := context.WithCancel(context.Background())
 	r.stop = stop
 	go func() {
 		defer close(r.stopped)
-		r.inbox.end(r.run(running, session))
+		r.inbox.end(r.run(running))
+		r.goroutines.Wait()
 	}()
 	return nil
 }
 
 func (r *Reader) warn(message string, attributes ...slog.Attr) {
-	attributes = append(attributes, slog.String("topic", r.topic), slog.String("consumer", r.consumer.Name))
 	r.log.LogAttrs(context.Background(), slog.LevelWarn, message, attributes...) //nolint:sloglint // Each caller has a constant message.
 }
 
 // Close waits until the server has acknowledged the commits, for at most five seconds or until ctx ends, and ends the
-// read session. A batch that the application still has stays uncommitted. The driver stays open.
+// read session. A batch that the application still has stays uncommitted. The driver stays open. Afterwards, reading
+// fails with [ErrClosed].
 func (r *Reader) Close(ctx context.Context) error {
-	r.inbox.end(errReaderClosed)
+	r.inbox.update(func() { r.inbox.err = ErrClosed })
 	committing, cancel := context.WithTimeout(ctx, topicapi.ResponseTimeout)
 	defer cancel()
-	err := r.inbox.awaitCommits(committing)
+	err := r.inbox.awaitNone(committing, (*assignment).owesCommit)
 
 	r.stop()
 	select {

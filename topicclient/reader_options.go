@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strconv"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-sdk/v3"
-	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
+	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
+
+	"sqsgate/codec"
 
 	topicapi "sqsgate/internal/ydb"
 )
@@ -45,16 +48,22 @@ type ReaderOptions struct {
 	Added time.Time
 
 	// BufferBytes is the memory for the messages that are read ahead. A message counts with its compressed size, its
-	// metadata and 700 more bytes. While partitions move, the Reader may use twice as much. The server's last response,
-	// which can have 16 MiB of messages, and the uncompressed batches do not count. The default is 32 MiB.
+	// metadata and about 130 more bytes. The default is 32 MiB.
+	//
+	// Each partition's share is 8 MiB, or a quarter of a smaller buffer. The default therefore isolates three slow
+	// partitions, and each further 8 MiB one more. Beyond that, they delay the others, and the Reader logs a warning. A
+	// partition that makes no progress at all gives up its share, except for its current batch, and is read again later.
+	// A cluster's responses can exceed a share, by up to 20 MiB each. That excess and the uncompressed batches do not count.
 	BufferBytes int64
 
-	// Logger receives warnings about broken sessions and failing handlers. By default, they are discarded.
+	// Logger receives warnings about broken sessions, failing handlers and a full buffer. By default, they are discarded.
 	Logger *slog.Logger
 
-	// SDK has further options for the SDK's reader, such as the decoders of custom codecs. A commit mode has no effect,
-	// because the Reader always commits in the background.
-	SDK []topicoptions.ReaderOption
+	// Positions makes the Reader resume at the positions that the application stores. By default, it resumes at the commits.
+	Positions Positions
+
+	// Decoders has the decoders of custom codecs, by their numbers from 10000. They may be called concurrently.
+	Decoders map[int32]codec.NewReader
 }
 
 func (o ReaderOptions) withDefaults() ReaderOptions {
@@ -80,12 +89,25 @@ func (o ReaderOptions) validate() error {
 		return errors.New("ReaderOptions.KeepUnread must not be negative")
 	case o.BufferBytes < 0:
 		return errors.New("ReaderOptions.BufferBytes must not be negative")
+	case (o.Positions.Load == nil) != (o.Positions.Store == nil):
+		return errors.New("ReaderOptions.Positions needs both Load and Store")
 	case !o.StartAt.IsZero() && !o.AddConsumer:
 		return errors.New("ReaderOptions.StartAt needs AddConsumer, because it applies only to a new consumer")
 	case o.StartAt.After(time.Now()):
 		return errors.New("ReaderOptions.StartAt must not be in the future")
 	}
 	return nil
+}
+
+func (o ReaderOptions) newDecoder() (*codec.Decoder, error) {
+	custom := map[string]codec.NewReader{}
+	for number, decoder := range o.Decoders {
+		if number < int32(topictypes.CodecCustomerFirst) || number == codec.Envelope {
+			return nil, fmt.Errorf("ReaderOptions.Decoders has the codec %d, which is not a custom one", number)
+		}
+		custom[strconv.Itoa(int(number))] = decoder
+	}
+	return codec.NewDecoder(codec.DecoderOptions{Custom: custom})
 }
 
 func queueConsumerError(name string) error {

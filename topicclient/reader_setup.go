@@ -25,6 +25,8 @@ type consumerSetup struct {
 	triedAvailability bool
 	// mark has the attributes of a new consumer.
 	mark map[string]string
+	// added means that this setup has added the consumer.
+	added bool
 }
 
 // run returns the topic, once it has the consumer and keeps its messages for long enough. Other Readers and gateways may
@@ -56,6 +58,7 @@ func (s *consumerSetup) run(ctx context.Context) (*Ydb_Topic.DescribeTopicResult
 		_, alterErr = topicapi.AlterTopic(ctx, topics, change)
 		if alterErr == nil {
 			s.triedAvailability = true // The first change sets one.
+			s.added = s.added || len(change.GetAddConsumers()) > 0
 		} else if topicapi.Conflict(alterErr) || topicapi.Retryable(alterErr) {
 			retry.Backoff{First: 250 * time.Millisecond, Last: 4 * time.Second}.Wait(ctx, attempt) // The next call reports the end of ctx.
 		}

@@ -3,237 +3,247 @@ package topicclient
 import (
 	"context"
 	"errors"
-	"log/slog"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
-	"github.com/ydb-platform/ydb-go-sdk/v3"
-	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
-	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicreader"
-	"github.com/ydb-platform/ydb-go-sdk/v3/trace"
 
-	"sqsgate/internal/repeats"
 	"sqsgate/internal/retry"
 	topicapi "sqsgate/internal/ydb"
 )
 
 const (
-	// commitInterval is how long finished messages gather before their commits are sent. After a round with many messages it
-	// is busyCommitInterval, so that few rounds end in the middle of a chunk.
-	commitInterval, busyCommitInterval = 5 * time.Millisecond, 100 * time.Millisecond
+	// sendInterval separates two rounds of requests, so that finished messages share their commits.
+	sendInterval = 5 * time.Millisecond
+	// checkInterval is how often a session with unsettled messages looks at its time limits.
+	checkInterval = 250 * time.Millisecond
 	// commitTimeout is how long the server may leave a commit unacknowledged before the session is replaced.
 	commitTimeout = 30 * time.Second
-	// orphanTimeout is how long the server may take to ask for a partition whose ancestor has gone to another Reader.
-	orphanTimeout = 10 * time.Second
-	// chunkMessages limits a read from the SDK. The messages of a partly finished read must be committed one by one.
-	chunkMessages = 512
-	// restartPause separates two sessions, so that the server can store the last commits of the first.
-	restartPause = 100 * time.Millisecond
-	// rejectedStarts is how often the first session is tried again, because a node may not know a new consumer yet.
-	rejectedStarts = 6
+	// maxRejections is how often a rejected session is tried again, because a node may not know a new consumer yet.
+	maxRejections = 6
+	// healthyAfter is how long a session must last for earlier failures to be forgotten.
+	healthyAfter = 10 * time.Second
 )
 
-// startSession starts a reader of the SDK, which reconnects by itself.
-func (r *Reader) startSession() (*topicreader.Reader, error) {
-	var logged repeats.Line
-	logReconnect := func(info trace.TopicReaderReconnectStartInfo) func(trace.TopicReaderReconnectDoneInfo) {
-		if info.Reason != nil && logged.ShouldLog(info.Reason) {
-			r.warn("the read session has failed", slog.Any("error", info.Reason))
-		}
-		return nil
-	}
-	options := []topicoptions.ReaderOption{
-		ReaderDecoders(),
-		topicoptions.WithReaderCommitTimeLagTrigger(time.Millisecond), // It joins the commits of one call of sendCommits.
-		topicoptions.WithReaderGetPartitionStartOffset(r.inbox.startOffset),
-		topicoptions.WithReaderTrace(r.inbox.trace()),
-		topicoptions.WithReaderTrace(trace.Topic{OnReaderReconnect: logReconnect, OnReaderPartitionReadStopResponse: r.handOver}),
-	}
-	options = append(options, r.sdkOptions...)
-	// With a round trip for each commit, the commits would fall ever further behind the application.
-	options = append(options, topicoptions.WithReaderCommitMode(topicoptions.CommitModeAsync))
-	return r.consumer.Driver.Topic().StartReader(r.consumer.Name, topicoptions.ReadTopic(r.topic), options...)
+// session is one read session. One goroutine receives, and another sends, so that neither blocks the other. The mutex of
+// the inbox guards the fields that change.
+type session struct {
+	*Reader
+	stream readStream
+	fail   context.CancelCauseFunc
+	byID   map[int64]*assignment
+	flow   flow
+	// graph describes the partitions, and offsets also their commits, for which every tablet must respond.
+	graph, offsets *describer
 }
 
-// run serves one session after the other, until ctx ends or an error cannot be retried.
-func (r *Reader) run(ctx context.Context, session *topicreader.Reader) error {
-	for attempt := 0; ; attempt++ {
-		err := r.serve(ctx, session)
-
-		pause := restartPause
-		if err != nil {
-			if r.inbox.wasAccepted() || attempt >= rejectedStarts || !ydb.IsOperationError(err, Ydb.StatusIds_BAD_REQUEST) {
-				return err
-			}
-			pause = retry.Delay(attempt)
+// run serves one session after the other, until ctx ends or the server keeps rejecting them.
+func (r *Reader) run(ctx context.Context) error {
+	loop := retry.Loop{Log: r.log, Message: "the read session has failed"}
+	rejections := 0
+	for {
+		began := time.Now()
+		err := r.serve(ctx)
+		if time.Since(began) >= healthyAfter {
+			loop.Succeeded()
+			rejections = 0
 		}
-		if !retry.Wait(ctx, pause, nil) {
+		if errors.Is(err, ErrDriverClosed) || (rejected(err) && rejections == maxRejections) {
+			return err
+		}
+		if rejected(err) {
+			rejections++
+			if r.Stats().Reconnects == 0 && time.Since(began) < healthyAfter {
+				err = nil // That is normal for a new consumer.
+			}
+		}
+		if !loop.Failed(ctx, err, nil) {
 			return ctx.Err()
 		}
-		if session, err = r.startSession(); err != nil {
-			return err
-		}
 	}
 }
 
-// serve sends the commits of a session, and closes it. It returns nil if the session must be replaced.
-func (r *Reader) serve(ctx context.Context, session *topicreader.Reader) error {
-	serving, stop := context.WithCancelCause(ctx)
-	pumped := make(chan struct{})
+// rejected reports whether an error lasts until somebody changes the topic, the permissions or the program.
+func rejected(err error) bool {
+	invalid := topicapi.Is(err, Ydb.StatusIds_BAD_REQUEST) || topicapi.Is(err, Ydb.StatusIds_UNSUPPORTED)
+	return invalid || topicapi.Missing(err) || topicapi.Denied(err)
+}
+
+// serve runs one session, and returns why it has ended.
+func (r *Reader) serve(ctx context.Context) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	timeOut := func() { fail(topicapi.ErrNoResponse) }
+	stream, err := r.openStream(ctx, timeOut, nil)
+	if err != nil {
+		return err
+	}
+	s := &session{
+		Reader: r, stream: stream, fail: fail, byID: map[int64]*assignment{}, flow: flow{shedTo: map[int64]int64{}},
+		graph: r.newDescriber(""), offsets: r.newDescriber(r.consumer.Name),
+	}
+	r.inbox.update(func() { r.inbox.sessions++ })
+
+	received := make(chan struct{})
 	go func() {
-		defer close(pumped)
-		stop(r.pump(serving, session))
+		defer close(received)
+		fail(s.receiveAll(ctx))
 	}()
-	defer func() {
-		stop(nil)
-		<-pumped
-		r.inbox.noteSessionEnd()
-		closeSession(session)
-	}()
-
-	for {
-		ended := context.Cause(serving) // Checking this first lets the last round send everything.
-		entries := r.inbox.takeCommits()
-		if err := errors.Join(ended, sendCommits(session, entries)); err != nil {
-			return err
+	for ctx.Err() == nil {
+		requests, wait := s.plan(ctx)
+		if len(requests) > 0 {
+			_ = topicapi.Await(timeOut, func() error { return s.send(requests) }) // receiveAll reports the cause.
+			retry.Wait(ctx, sendInterval, nil)
+			continue
 		}
-		restart, wait := r.inbox.checkSession()
-		if restart {
-			return nil
-		}
-		wait = min(wait, r.inbox.interruptHanging())
-
-		interval := commitInterval
-		if len(entries) >= chunkMessages {
-			interval = busyCommitInterval
-		}
-		retry.Wait(serving, interval, nil)
-		retry.Wait(serving, wait, r.inbox.wakeSession)
+		s.warnOfFullBuffer()
+		retry.Wait(ctx, wait, r.inbox.wakeSession)
 	}
-}
+	<-received
 
-func closeSession(session *topicreader.Reader) {
-	// If the SDK's reader is closed just as it begins to connect, its Close blocks until the context ends.
-	connecting, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	_ = session.WaitInit(connecting) // After a failure, the SDK is past that point too.
-
-	closing, cancel := context.WithTimeout(context.Background(), topicapi.ResponseTimeout)
-	defer cancel()
-	_ = session.Close(closing) // Reader.Close reports the missing commits.
-}
-
-// pump moves messages from the SDK to the inbox.
-func (r *Reader) pump(ctx context.Context, session *topicreader.Reader) error {
-	for {
-		for !r.inbox.wantsMessages() {
-			if !retry.Wait(ctx, time.Second, r.inbox.wakePump) {
-				return ctx.Err()
-			}
-			if partitions := r.inbox.shed(); len(partitions) > 0 {
-				r.warn("slow or failing partitions have filled the buffer; their messages will be read again", slog.Any("partitions", partitions))
-			}
+	r.inbox.update(func() {
+		for _, a := range s.byID {
+			s.drop(a)
 		}
-		batch, err := session.ReadMessagesBatch(ctx, topicreader.WithBatchMaxCount(chunkMessages))
-		if err != nil {
+	})
+	return context.Cause(ctx)
+}
+
+func (s *session) send(requests []*fromClient) error {
+	for _, request := range requests {
+		if err := s.stream.Send(request); err != nil {
 			return err
 		}
-		r.inbox.add(batch)
-	}
-}
-
-// sendCommits passes finished messages to the SDK.
-func sendCommits(session *topicreader.Reader, entries []fetched) error {
-	for len(entries) > 0 {
-		first := entries[0]
-		batch := first.chunk.batch
-		count := first.chunk.count
-		var offsets topicreader.CommitRangeGetter = batch
-		if count > len(entries) || first.stored.Offset != first.chunk.firstOffset || entries[count-1].chunk != first.chunk {
-			offsets = first.stored
-			count = 1
-		}
-		// If the partition is lost, its next reader gets the messages again.
-		if err := session.Commit(batch.Context(), offsets); err != nil && batch.Context().Err() == nil {
-			return err
-		}
-		entries = entries[count:]
 	}
 	return nil
 }
 
-// takeCommits returns the messages that were finished since the last call, partition by partition.
-func (in *inbox) takeCommits() (entries []fetched) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	for _, a := range in.assigned {
-		entries = append(entries, a.toCommit...)
-		a.toCommit = nil
+func (s *session) receiveAll(ctx context.Context) error {
+	for {
+		response, data, err := receive(s.stream)
+		if err != nil {
+			return err
+		}
+		s.inbox.update(func() {
+			s.noteData(data)
+			s.noteResponse(ctx, response)
+		})
 	}
-	return entries
 }
 
-// checkSession reports whether the session must be replaced now, or else how long to wait if nothing changes. Before a
-// replacement, the application finishes its batches, so that none is repeated.
-func (in *inbox) checkSession() (restart bool, wait time.Duration) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	wait = 24 * time.Hour
-	settled := true
-	for _, a := range in.assigned {
-		left := commitTimeout - time.Since(a.owedSince)
-		if in.handovers > 0 { // It can hold up commits; see handOver.
-			left = commitTimeout
+// noteData buffers the messages of a response. The mutex is held.
+func (s *session) noteData(data readResponse) {
+	s.flow.credit -= data.cost
+	for id, entries := range data.entries {
+		if a := s.byID[id]; a != nil && !a.stopping {
+			s.inbox.noteOverflow(a)
+			a.add(entries...)
 		}
-		awaitsCommit := a.owesCommit() && left > 0
-		if awaitsCommit {
-			wait = min(wait, left)
-		}
-		if awaitsCommit || a.claimed > 0 {
-			settled = false
-		}
+	}
+}
 
-		if a.exhausted() {
-			in.restarting = true
-			if a.endsWithGap() {
-				in.gapEnds[a.partition] = a.endAtStart
+// noteResponse records any other message of the server. The mutex is held.
+func (s *session) noteResponse(ctx context.Context, response *fromServer) {
+	if start := response.GetStartPartitionSessionRequest(); start != nil {
+		a := &assignment{
+			id:        start.GetPartitionSession().GetPartitionSessionId(),
+			partition: start.GetPartitionSession().GetPartitionId(),
+			committed: start.GetCommittedOffset(),
+		}
+		a.ctx, a.cancel = context.WithCancel(ctx)
+		s.byID[a.id] = a
+		s.inbox.assigned = append(s.inbox.assigned, a)
+		s.goroutines.Go(func() { s.prepare(a, start.GetCommittedOffset(), start.GetPartitionOffsets().GetEnd()) })
+	}
+
+	if stop := response.GetStopPartitionSessionRequest(); stop != nil {
+		if a := s.byID[stop.GetPartitionSessionId()]; a != nil && stop.GetGraceful() {
+			a.stopping = true
+		} else if a != nil {
+			s.drop(a)
+		}
+	}
+
+	if end := response.GetEndPartitionSession(); end != nil && s.byID[end.GetPartitionSessionId()] != nil {
+		s.byID[end.GetPartitionSessionId()].ended = true
+	}
+
+	// A split partition must be committed to its end, even if the server has skipped its last messages.
+	if status := response.GetPartitionSessionStatusResponse(); status != nil {
+		end := status.GetPartitionOffsets().GetEnd()
+		if a := s.byID[status.GetPartitionSessionId()]; a != nil && a.ended && !a.stopping && a.received < end {
+			a.add(fetched{offset: end - 1, writtenAt: time.Now().UnixMilli()})
+		}
+	}
+
+	for _, commit := range response.GetCommitOffsetResponse().GetPartitionsCommittedOffsets() {
+		if a := s.byID[commit.GetPartitionSessionId()]; a != nil {
+			a.committed = max(a.committed, commit.GetCommittedOffset())
+			if a.ended && a.settled() {
+				s.offsets.hurry.send() // Its children may be waiting.
 			}
 		}
-		if a.owesCommit() && !awaitsCommit {
-			in.restarting = true
-		}
-		if a.orphaned() {
-			wait = min(wait, time.Second)
-			in.restarting = in.restarting || time.Since(in.lastLoss) > orphanTimeout
-		}
 	}
-	return in.restarting && settled, wait
 }
 
-// noteSessionEnd forgets a session that is about to be closed.
-func (in *inbox) noteSessionEnd() {
+// drop forgets an assignment. The mutex is held.
+func (s *session) drop(a *assignment) {
+	delete(s.byID, a.id)
+	s.inbox.drop(a)
+}
+
+// plan returns the requests that are due, and how long to wait if there are none and nothing changes.
+func (s *session) plan(ctx context.Context) (requests []*fromClient, wait time.Duration) {
+	in := s.inbox
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.silentAt = map[int64]int64{}
+	now := time.Now()
+	wait = forever
+	var commits, stopped []*assignment
 	for _, a := range in.assigned {
-		if a.progress == 0 && a.received == a.committed {
-			in.silentAt[a.partition] = a.received
+		s.trim(now, a)
+		switch {
+		case a.stopping && a.settled(): // YDB would discard a commit that still waits.
+			requests = append(requests, stopResponse(a))
+			stopped = append(stopped, a)
+		case a.prepared && !a.started && !s.worksOnAncestor(a):
+			requests = append(requests, startResponse(a))
+			a.started = true
+		case a.ended && !a.endAsked:
+			requests = append(requests, statusRequest(a))
+			a.endAsked = true
+		}
+
+		if a.owesCommit() && a.commitSent <= a.committed {
+			commits = append(commits, a)
+			a.commitSent = a.finished
+			a.commitSentAt = now
+		}
+		if a.owesCommit() && now.Sub(a.commitSentAt) >= commitTimeout {
+			s.fail(fmt.Errorf("committing partition %d: %w", a.partition, topicapi.ErrNoResponse))
+		}
+		if !a.settled() {
+			wait = checkInterval
 		}
 	}
-	in.dropAll()
+
+	for _, a := range stopped {
+		s.drop(a)
+		in.notify()
+	}
+	if len(commits) > 0 {
+		requests = append(requests, commitRequest(commits))
+	}
+	if credit := s.regulate(ctx, now); credit > 0 {
+		requests = append(requests, creditRequest(credit))
+	}
+	return requests, wait
 }
 
-// wasAccepted reports whether the server has ever accepted a session.
-func (in *inbox) wasAccepted() bool {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	return in.sessions > 0
-}
-
-// awaitCommits waits for the acknowledgements, except those of partitions that are lost.
-func (in *inbox) awaitCommits(ctx context.Context) error {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	return in.await(ctx, func() bool { return !slices.ContainsFunc(in.assigned, (*assignment).owesCommit) })
+// worksOnAncestor reports whether the Reader has unfinished messages of an ancestor. The server counts them as finished
+// once they have expired. The mutex is held.
+func (s *session) worksOnAncestor(a *assignment) bool {
+	return slices.ContainsFunc(a.ancestors, func(partition int64) bool { return s.inbox.busy[partition] }) ||
+		s.inbox.has(func(other *assignment) bool { return !other.settled() && slices.Contains(a.ancestors, other.partition) })
 }

@@ -7,8 +7,8 @@ import (
 )
 
 type readerCollector struct {
-	reader                                                           *topicclient.Reader
-	messages, bytes, failures, reconnects, partitions, buffered, lag *prometheus.Desc
+	reader                                                                    *topicclient.Reader
+	messages, bytes, failures, reconnects, partitions, buffered, lag, blocked *prometheus.Desc
 }
 
 // NewReaderCollector returns the metrics of a Reader. They have the labels "topic" and "consumer", so a registry accepts
@@ -20,11 +20,12 @@ func NewReaderCollector(r *topicclient.Reader) prometheus.Collector {
 	}
 	return &readerCollector{
 		reader:     r,
-		messages:   describe("sqsgate_topicclient_reader_messages_total", "Finished messages, by their outcome: handled, or skipped as undecodable.", "outcome"),
+		messages:   describe("sqsgate_topicclient_reader_messages_total", "Finished messages, by their outcome: handled, or skipped as bad or undecodable.", "outcome"),
 		bytes:      describe("sqsgate_topicclient_reader_handled_bytes_total", "Uncompressed bytes of the handled messages."),
 		failures:   describe("sqsgate_topicclient_reader_failures_total", "Calls of a handler that have returned an error."),
 		reconnects: describe("sqsgate_topicclient_reader_reconnects_total", "Read sessions after the first."),
 		partitions: describe("sqsgate_topicclient_reader_partitions", "Partitions that the reader has."),
+		blocked:    describe("sqsgate_topicclient_reader_blocked_partitions", "Partitions that wait at a bad message."),
 		buffered:   describe("sqsgate_topicclient_reader_buffered_bytes", "Memory of the messages that are read ahead."),
 		lag:        describe("sqsgate_topicclient_reader_lag_seconds", "Age of the oldest unfinished message in the buffer."),
 	}
@@ -40,6 +41,7 @@ func (c *readerCollector) Collect(to chan<- prometheus.Metric) {
 	to <- prometheus.MustNewConstMetric(c.failures, prometheus.CounterValue, float64(s.Failures))
 	to <- prometheus.MustNewConstMetric(c.reconnects, prometheus.CounterValue, float64(s.Reconnects))
 	to <- prometheus.MustNewConstMetric(c.partitions, prometheus.GaugeValue, float64(s.Partitions))
+	to <- prometheus.MustNewConstMetric(c.blocked, prometheus.GaugeValue, float64(s.Blocked))
 	to <- prometheus.MustNewConstMetric(c.buffered, prometheus.GaugeValue, float64(s.BufferedBytes))
 	to <- prometheus.MustNewConstMetric(c.lag, prometheus.GaugeValue, s.Lag.Seconds())
 }
