@@ -25,7 +25,7 @@ func eachProfile(t *testing.T, test func(t *testing.T, ts *testServer, control *
 
 // commitsLike returns the version whose commits a profile has.
 func commitsLike(profile Profile) Profile {
-	same := map[Profile]Profile{Profile253: ProfileNewest, ProfileCloud: ProfileNewest, ProfileServerless: ProfileNewest, ProfileStrict: ProfileMain}
+	same := map[Profile]Profile{Profile251: ProfileNewest, Profile253: ProfileNewest, ProfileCloud: ProfileNewest, ProfileServerless: ProfileNewest, ProfileStrict: ProfileMain}
 	return cmp.Or(same[profile], profile)
 }
 
@@ -123,58 +123,58 @@ func TestCommitOnChild(t *testing.T) {
 		onlyParent   = "[3 0] SUCCESS"
 		bothFinished = "[3 2] SUCCESS"
 	)
-	versions := []Profile{"", Profile244, Profile251, ProfileNewest, ProfileMain}
+	versions := []Profile{"", Profile244, ProfileNewest, ProfileMain}
 	for name, tc := range map[string]struct {
 		run  func(t *testing.T, ts *testServer) *holder
-		want [5]string // by versions
+		want [4]string // by versions
 	}{
 		"nobody holds the parent": {func(t *testing.T, ts *testServer) *holder {
 			h := ts.holdPartitions(t, nil, 1)
 			h.commitTo(1, 2)
 			return h
-		}, [5]string{waits, accepted, rejected, rejected, rejected}},
+		}, [4]string{waits, accepted, rejected, rejected}},
 		"another session has committed the parent without reading": {func(t *testing.T, ts *testServer) *holder {
 			ts.holdPartitions(t, nil, 0).commitTo(0, 3)
 			h := ts.holdPartitions(t, nil, 1)
 			h.commitTo(1, 2)
 			return h
-		}, [5]string{bothFinished, bothFinished, bothFinished, bothFinished, bothFinished}},
+		}, [4]string{bothFinished, bothFinished, bothFinished, bothFinished}},
 		"the session holds the parent": {func(t *testing.T, ts *testServer) *holder {
 			h := ts.holdPartitions(t, nil, 0, 1)
 			h.commitTo(1, 2)
 			return h
-		}, [5]string{waits, accepted, rejected, waits, waits}},
+		}, [4]string{waits, accepted, waits, waits}},
 		"the session has read the parent without committing": {func(t *testing.T, ts *testServer) *holder {
 			h := ts.holdPartitions(t, nil, 0, 1)
 			h.credit(1 << 20)
 			synctest.Wait()
 			h.commitTo(1, 2)
 			return h
-		}, [5]string{waits, accepted, rejected, waits, waits}},
+		}, [4]string{waits, accepted, waits, waits}},
 		"the session has committed the parent without reading": {func(t *testing.T, ts *testServer) *holder {
 			h := ts.holdPartitions(t, nil, 0, 1)
 			h.commitTo(0, 3)
 			h.commitTo(1, 2)
 			return h
-		}, [5]string{bothFinished, bothFinished, bothFinished, onlyParent, onlyParent}},
+		}, [4]string{bothFinished, bothFinished, onlyParent, onlyParent}},
 		"the session reads the committed parent afterwards": {func(t *testing.T, ts *testServer) *holder {
 			h := ts.holdPartitions(t, nil, 0, 1)
 			h.commitTo(0, 3)
 			h.commitTo(1, 2)
 			h.credit(1 << 20)
 			return h
-		}, [5]string{bothFinished, bothFinished, bothFinished, bothFinished, bothFinished}},
+		}, [4]string{bothFinished, bothFinished, bothFinished, bothFinished}},
 		"the session has skipped the parent": {func(t *testing.T, ts *testServer) *holder {
 			h := ts.holdPartitions(t, &parentEnd, 0, 1)
 			h.commitTo(1, 2)
 			return h
-		}, [5]string{waits, accepted, rejected, waits, bothFinished}},
+		}, [4]string{waits, accepted, waits, bothFinished}},
 		"another session has skipped the parent": {func(t *testing.T, ts *testServer) *holder {
 			ts.holdPartitions(t, &parentEnd, 0)
 			h := ts.holdPartitions(t, nil, 1)
 			h.commitTo(1, 2)
 			return h
-		}, [5]string{waits, accepted, rejected, rejected, bothFinished}},
+		}, [4]string{waits, accepted, rejected, bothFinished}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			eachProfile(t, func(t *testing.T, ts *testServer, control *Control, profile Profile) {
@@ -214,7 +214,7 @@ func TestCommitOffsetRelatives(t *testing.T) {
 			{1, 2, []int64{3, 2, 0}, []int64{0, 2, 0}, []int64{3, 2, 0}},
 			{0, 3, []int64{3, 2, 0}, []int64{3, 2, 0}, []int64{3, 0, 0}},
 			{1, 1, []int64{3, 1, 0}, []int64{3, 1, 0}, []int64{3, 1, 0}},
-			{0, 1, []int64{1, 0, 0}, []int64{1, 1, 0}, []int64{1, 0, 0}},
+			{1, 0, []int64{3, 0, 0}, []int64{3, 0, 0}, []int64{3, 0, 0}},
 		} {
 			ts.commitOffsetOf(t, step.partition, step.offset)
 			want, special := map[Profile][]int64{"": step.none, Profile244: step.v244}[profile]
@@ -228,17 +228,29 @@ func TestCommitOffsetRelatives(t *testing.T) {
 	})
 }
 
+// YDB's releases end the session only at its next read or commit.
 func TestCommitOffsetEndsSession(t *testing.T) {
-	eachProfile(t, func(t *testing.T, ts *testServer, control *Control, profile Profile) {
-		ts.createLineage(t, control)
-		parent := ts.holdPartitions(t, nil, 0)
-		child := ts.holdPartitions(t, nil, 1)
-		ts.commitOffsetOf(t, 0, 3)
-		if ended := parent.lastStatus() == Ydb.StatusIds_SESSION_EXPIRED; ended != (profile != "") {
-			t.Errorf("the session of the partition has the status %v", parent.lastStatus())
-		}
-		if ended := child.lastStatus() == Ydb.StatusIds_SESSION_EXPIRED; ended != (profile != "" && profile != Profile244) {
-			t.Errorf("the session of its child has the status %v", child.lastStatus())
-		}
-	})
+	for name, next := range map[string]func(h *holder, partition int64){
+		"read":   func(h *holder, _ int64) { h.credit(1 << 20) },
+		"commit": func(h *holder, partition int64) { h.commitTo(partition, 1) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			eachProfile(t, func(t *testing.T, ts *testServer, control *Control, profile Profile) {
+				ts.createLineage(t, control)
+				sessions := []*holder{ts.holdPartitions(t, nil, 0), ts.holdPartitions(t, nil, 1)}
+				ts.commitOffsetOf(t, 0, 3)
+
+				for partition, h := range sessions {
+					if ended := h.lastStatus() == Ydb.StatusIds_SESSION_EXPIRED; ended != (profile == ProfileMain) {
+						t.Errorf("the idle session of partition %d has the status %v", partition, h.lastStatus())
+					}
+					next(h, int64(partition))
+					affected := profile != "" && (partition == 0 || profile != Profile244)
+					if ended := h.lastStatus() == Ydb.StatusIds_SESSION_EXPIRED; ended != affected {
+						t.Errorf("the session of partition %d has the status %v", partition, h.lastStatus())
+					}
+				}
+			})
+		})
+	}
 }

@@ -48,7 +48,6 @@ func TestCommitOnChildOfEmptiedParent(t *testing.T) {
 		want := map[Profile][]int64{
 			"":            {3, 2, 0},
 			Profile244:    {0, 2, 0},
-			Profile251:    {0, 0, 0},
 			ProfileNewest: {0, 0, 0},
 			ProfileMain:   {3, 2, 0},
 		}

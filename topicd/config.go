@@ -194,6 +194,9 @@ func newConsumerConfig(in *Ydb_Topic.Consumer, r *rules) (consumerConfig, error)
 	if unknown := in.ProtoReflect().GetUnknown(); len(unknown) > 0 && sharedConsumer(unknown) {
 		return consumerConfig{}, badRequest("shared consumers is disabled")
 	}
+	if err := checkVersion(in.GetName(), in.GetAttributes()); err != nil {
+		return consumerConfig{}, err
+	}
 	c := consumerConfig{
 		Name: in.GetName(), Important: in.GetImportant(),
 		Codecs: slices.Clone(in.GetSupportedCodecs().GetCodecs()), Attributes: consumerAttributes(in.GetAttributes()),

@@ -2,6 +2,7 @@ package topicd
 
 import (
 	"maps"
+	"strconv"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
@@ -51,6 +52,10 @@ func (c *consumerConfig) describe(r *rules) *Ydb_Topic.Consumer {
 	attrs := copyAttributes(c.Attributes)
 	if _, ok := attrs["_service_type"]; !ok {
 		attrs["_service_type"] = "data-streams"
+	}
+	delete(attrs, versionAttribute)
+	if version := c.version(); version != 0 {
+		attrs[versionAttribute] = strconv.FormatUint(version, 10)
 	}
 	out := &Ydb_Topic.Consumer{
 		Name: c.Name, Important: c.Important, ReadFrom: millis(r.readFrom(c.ReadFromMs)),
@@ -187,17 +192,19 @@ func (r *rules) outsideDescribeTopic(c *partitionConfig) *partitionConfig {
 	return &partitionConfig{ID: c.ID, Active: c.Active || r.stableDescriptions}
 }
 
-// consumerStats sums a consumer's statistics over all partitions.
+// consumerStats combines a consumer's statistics over all partitions.
 func (c *topicConfig) consumerStats(consumer string) *Ydb_Topic.Consumer_ConsumerStats {
 	read := new(Ydb_Topic.MultipleWindowsStat)
+	var lag time.Duration
 	for _, p := range c.parts {
+		lag = max(lag, p.committedLag(consumer))
 		w := p.bytesRead(consumer)
 		read.PerMinute += w.GetPerMinute()
 		read.PerHour += w.GetPerHour()
 		read.PerDay += w.GetPerDay()
 	}
 	return &Ydb_Topic.Consumer_ConsumerStats{
-		MinPartitionsLastReadTime: millis(0), MaxReadTimeLag: noLag(), MaxWriteTimeLag: noLag(), MaxCommittedTimeLag: noLag(),
+		MinPartitionsLastReadTime: millis(0), MaxReadTimeLag: noLag(), MaxWriteTimeLag: noLag(), MaxCommittedTimeLag: durationpb.New(lag),
 		BytesRead: read,
 	}
 }
@@ -244,7 +251,7 @@ func (p *partition) consumerStats(consumer string) *Ydb_Topic.DescribeConsumerRe
 	out := &Ydb_Topic.DescribeConsumerResult_PartitionConsumerStats{
 		LastReadOffset: committed, CommittedOffset: committed,
 		PartitionReadSessionCreateTime: millis(0), LastReadTime: millis(0),
-		MaxReadTimeLag: noLag(), MaxWriteTimeLag: noLag(), MaxCommittedTimeLag: noLag(),
+		MaxReadTimeLag: noLag(), MaxWriteTimeLag: noLag(), MaxCommittedTimeLag: durationpb.New(p.committedLag(consumer)),
 		BytesRead: p.bytesRead(consumer),
 	}
 	if ps := p.reader(consumer); ps != nil {

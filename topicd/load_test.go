@@ -61,7 +61,8 @@ func TestSplitsOfEachVersion(t *testing.T) {
 		{Profile244, []string{"a", "b"}, "middle"},
 		{Profile251, []string{"a", "b"}, "middle"},
 		{Profile253, []string{"a", "b"}, "balanced"},
-		{Profile251, []string{""}, "none"},
+		{Profile244, []string{""}, "none"},
+		{Profile251, []string{""}, "middle"},
 		{Profile253, []string{""}, "middle"},
 		{ProfileMain, []string{""}, "middle"},
 		{ProfileMain, []string{"a"}, "none"},
@@ -99,10 +100,14 @@ func TestSplitsOfEachVersion(t *testing.T) {
 }
 
 func TestAlterMaximumToZero(t *testing.T) {
-	for profile, want := range map[Profile]int64{ProfileNewest: 0, ProfileMain: 2} {
+	for profile, want := range map[Profile]int64{"": 0, ProfileNewest: 5, ProfileMain: 2} {
 		virtual(t, Options{Profile: profile}, func(t *testing.T, ts *testServer) {
 			ts.createAuto(t, "t", scaleUp, 2, 5)
-			wantStatus(t, Ydb.StatusIds_SUCCESS)(ts.client.AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
+			status := success
+			if profile == ProfileNewest {
+				status = Ydb.StatusIds_BAD_REQUEST
+			}
+			wantStatus(t, status)(ts.client.AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
 				Path: "t", AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{SetMaxActivePartitions: new(int64(0))},
 			}))
 

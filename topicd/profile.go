@@ -16,11 +16,11 @@ type Profile string
 
 // The profiles. Partition key ranges and OVERLOADED for inactive partitions exist since 24.4, so every profile
 // has them. In every profile, only DescribeTopic reports the parents and children of a partition. SKIPPED.md
-// compares their descriptions and commits.
+// compares them, and lists the facts that no release tag confirms.
 const (
-	// ProfileNewest imitates 26.1, the newest release with a profile, without limits set by an administrator.
+	// ProfileNewest imitates the branch stable-26-1 of March 2026, which had no tag yet, without limits set by an administrator.
 	// DescribeConsumer marks every partition as active, and the first description after a split is incomplete. A
-	// session's commits on a child wait until it has read and committed the ancestors that it holds.
+	// session's commits on a child wait until it has read and committed the parent, if it holds that.
 	// A rejected login gives no reason.
 	ProfileNewest Profile = "26.1"
 	// ProfileMain imitates YDB's main branch. When a limit, a quota or a concurrent change fails a topic call, the
@@ -28,13 +28,14 @@ const (
 	// also commits the ancestors whose readers reached their ends without receiving a message. Raising the
 	// minimum partition count splits partitions. A rejected login gives no reason.
 	ProfileMain Profile = "main"
-	// Profile253 is ProfileNewest, but silently ignores availability_period and message_deduplication_id, and does
-	// not describe consumer types. It says why a login was rejected.
+	// Profile253 imitates the tag 25.3.1.26. It is ProfileNewest, but silently ignores availability_period,
+	// message_deduplication_id and partition_max_in_flight_bytes, and does not describe consumer types. CommitOffset rejects
+	// a removed offset. It says why a login was rejected.
 	Profile253 Profile = "25.3"
-	// Profile251 also ends a session that commits on a partition before its parents are finished, and splits
-	// each key range in the middle.
+	// Profile251 imitates the tag 25.1.4.17. It is Profile253, but splits each key range in the middle.
 	Profile251 Profile = "25.1"
-	// Profile244 is Profile251, but a commit neither checks nor changes the relatives of its partition.
+	// Profile244 imitates the tag 24.4.4.12. It is Profile251, but a commit neither checks nor changes the relatives of its
+	// partition, max_committed_time_lag is 0, and only writers with a producer ID cause splits.
 	Profile244 Profile = "24.4"
 	// ProfileCloud is 25.3 with availability periods, and with the allowed write speeds and retention settings of a
 	// public cloud. It limits reads to twice the write speed.
@@ -66,9 +67,11 @@ type rules struct {
 	minimumSplits        bool // raising the minimum partition count splits partitions at once
 	middleSplits         bool // a split halves the key range, whatever the producers' load
 	unnamedSplits        bool // writers without a producer ID can split a partition by themselves
-	zeroMaximumIsMinimum bool // in AlterTopic; otherwise it means no limit
+	zeroMaximumIsMinimum bool // in AlterTopic; otherwise a cluster rejects it
 	fixedChangefeeds     bool // AlterTopic cannot change the write speed or the storage limit of a changefeed
 	createsOnce          bool // CreateTopic fails if the topic exists
+	pastCommitsRejected  bool // CommitOffset rejects a removed offset; otherwise it commits the partition's start
+	idleSessionsExpire   bool // a session ends as soon as its offset is set from outside, and not at its next read or commit
 	childCommits         childCommits
 	relatives            relativeCommits
 
@@ -79,6 +82,8 @@ type rules struct {
 	noAvailability   bool // availability_period is ignored
 	noContentID      bool // message_deduplication_id is only metadata
 	noConsumerTypes  bool // consumers are described without their type
+	noCommittedLag   bool // max_committed_time_lag is always 0
+	noInflightLimit  bool // partition_max_in_flight_bytes is ignored
 	noReasons        bool // rejections by the scheme tablet give only the name of its status
 	noLoginReasons   bool // a rejected login has no text
 	serverless       bool // few partitions and schema operations
@@ -106,6 +111,7 @@ func profiles() map[Profile]rules {
 	main.unnamedSplits = true
 	main.zeroMaximumIsMinimum = true // alter_topic.cpp
 	main.noLoginReasons = true
+	main.idleSessionsExpire = true
 
 	// YDB's pull request 49481 ends the incomplete descriptions in 26.3.
 	v261 := rules{
@@ -119,16 +125,18 @@ func profiles() map[Profile]rules {
 	v253.noContentID = true
 	v253.noConsumerTypes = true
 	v253.noLoginReasons = false
+	v253.noInflightLimit = true
+	v253.pastCommitsRejected = true // until 25.4.1.1
 
 	v251 := v253
-	v251.childCommits = childCommitsChecked
 	v251.middleSplits = true // until YDB's pull request 25458
-	v251.unnamedSplits = false
 
 	// Commits involve relatives since YDB's pull request 11629.
 	v244 := v251
 	v244.childCommits = childCommitsUnchecked
 	v244.relatives = relativesIgnored
+	v244.unnamedSplits = false
+	v244.noCommittedLag = true // usable from 24.4.4.20
 
 	// persqueue/pqtablet/quota/read_quoter.cpp GetConsumerReadSpeed with PartitionReadQuotaIsTwiceWriteQuota.
 	cloud := v253

@@ -1,8 +1,6 @@
 package topicd
 
 import (
-	"errors"
-	"io"
 	"strings"
 	"testing"
 	"time"
@@ -170,58 +168,6 @@ func TestProfileReadQuota(t *testing.T) {
 				if got < want[i]-2*time.Second || got > want[i]+2*time.Second {
 					t.Errorf("%s: reading took %v, want about %v", profile, got, want[i])
 				}
-			}
-		})
-	}
-}
-
-// A commit on a child of a partition that is not finished waits, or ends the session on
-// the versions that do not hold it back.
-func TestProfileCommitOnChild(t *testing.T) {
-	for _, profile := range []Profile{Profile251, Profile253} {
-		t.Run(string(profile), func(t *testing.T) {
-			ts, control := startControlled(t, Options{Profile: profile})
-			ts.createAuto(t, "t", scaleUp, 1, 0, "c")
-			ts.fill(t, "t", 0, 1)
-			if err := control.Split("t", 0); err != nil {
-				t.Fatal(err)
-			}
-			w := ts.mustWriter(t, "t", "other", 1)
-			w.request(1, message(1, "x"))
-			w.acks()
-			r, _ := ts.openReader(t, &readInit{
-				Consumer: "c", AutoPartitioningSupport: true, TopicsReadSettings: []*topicToRead{{Path: "t"}},
-			})
-			parent := r.recvStart().GetPartitionSession().GetPartitionSessionId()
-			r.credit(1 << 20)
-			r.confirm(parent, nil, nil)
-			var child int64
-			for child == 0 {
-				if st := r.recv().GetStartPartitionSessionRequest(); st.GetPartitionSession().GetPartitionId() == 1 {
-					child = st.GetPartitionSession().GetPartitionSessionId()
-				}
-			}
-			r.confirm(child, nil, nil)
-			r.commit(child, 0, 1)
-			if profile == Profile253 {
-				r.commit(parent, 0, 1)
-			}
-			committed, ended := 0, false
-			for !ended && committed < 2 {
-				m, err := recvInTime(r.tb, r.stream.Recv)
-				switch {
-				case errors.Is(err, io.EOF):
-					t.Fatal("the stream ended without a status")
-				case err != nil:
-					t.Fatal(err)
-				case m.GetStatus() != Ydb.StatusIds_SUCCESS:
-					ended = m.GetStatus() == Ydb.StatusIds_UNAVAILABLE
-				case m.GetCommitOffsetResponse() != nil:
-					committed += len(m.GetCommitOffsetResponse().GetPartitionsCommittedOffsets())
-				}
-			}
-			if ended != (profile == Profile251) {
-				t.Errorf("the session ended: %v, commits %d", ended, committed)
 			}
 		})
 	}

@@ -17,9 +17,9 @@ type quota struct {
 	last  time.Time // when the last request that had to wait passes
 }
 
-// dedupIDsPerSecond is how many messages with a deduplication ID a partition accepts per second, and in a burst. It is
-// the lower of the two values in YDB's documentation. Source: ydb/core/persqueue/pqtablet/quota/write_quoter.cpp.
-const dedupIDsPerSecond = 500
+// dedupIDsPerSecond is how many messages with a deduplication ID a partition accepts per second, and in a burst.
+// Source: WriteMessageDeduplicationIdPerSecond in ydb/core/protos/pqconfig.proto.
+const dedupIDsPerSecond = 1000
 
 // take takes n bytes and returns how long their write must wait.
 func (q *quota) take(now time.Time, n, speed, burst int64) time.Duration {

@@ -62,7 +62,7 @@ func TestBytesRead(t *testing.T) {
 }
 
 func TestDeduplicationIDQuota(t *testing.T) {
-	// Of four requests with 500 IDs each, one is the burst and one overdraws the quota.
+	// Of four requests with 1,000 IDs each, one is the burst and one overdraws the quota.
 	for profile, want := range map[Profile]time.Duration{"": 0, Profile253: 0, ProfileNewest: 2 * time.Second} {
 		virtual(t, Options{Profile: profile, EnforceQuota: true}, func(t *testing.T, ts *testServer) {
 			ts.createTopic(t, "t", 1)
@@ -70,8 +70,8 @@ func TestDeduplicationIDQuota(t *testing.T) {
 			begin := time.Now()
 			for request := range int64(4) {
 				var msgs []*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData
-				for i := range int64(500) {
-					m := message(request*500+i+1, "x")
+				for i := range int64(1000) {
+					m := message(request*1000+i+1, "x")
 					m.MetadataItems = []*Ydb_Topic.MetadataItem{{Key: dedupKey, Value: strconv.AppendInt(nil, m.GetSeqNo(), 10)}}
 					msgs = append(msgs, m)
 				}
@@ -79,7 +79,7 @@ func TestDeduplicationIDQuota(t *testing.T) {
 				w.acks()
 			}
 			if got := time.Since(begin).Round(time.Second); got != want {
-				t.Errorf("profile %q: 2,000 IDs took %v, want %v", profile, got, want)
+				t.Errorf("profile %q: 4,000 IDs took %v, want %v", profile, got, want)
 			}
 		})
 	}

@@ -52,6 +52,9 @@ func (s *readSession) issueRead(ps *partSession) error {
 	if len(first) == 0 {
 		return s.advance(ps, next)
 	}
+	if ps.isInterrupted() {
+		return ps.errInterrupted()
+	}
 	at, err := s.skipOld(ps, from, first[0])
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 // NOT_FOUND for a missing consumer, ALREADY_EXISTS for a consumer added twice,
 // PRECONDITION_FAILED beyond the limits of the server (usage.go).
 // A larger minimum splits the partitions of an auto-partitioned topic under ProfileMain, and otherwise adds none.
-// Enabling auto-partitioning gives key bounds to the existing partitions.
+// Enabling auto-partitioning gives key bounds to the existing partitions. A new _version resets a consumer's offsets.
 func (s *Server) AlterTopic(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) (*Ydb_Topic.AlterTopicResponse, error) {
 	err := s.unary(ctx, "AlterTopic", func(ctx context.Context) error {
 		return s.opts.Control.slowAlter(ctx, s, req.GetPath(), func() error { return s.alterTopic(ctx, req) })
@@ -47,15 +47,10 @@ func (s *Server) alterTopic(ctx context.Context, req *Ydb_Topic.AlterTopicReques
 	if err := cfg.alter(req, &s.rules); err != nil {
 		return err
 	}
-	partitioning := req.GetAlterPartitioningSettings()
-	setsMaximum := partitioning != nil && partitioning.SetMaxActivePartitions != nil
-	if s.rules.zeroMaximumIsMinimum && setsMaximum && cfg.MaxActive == 0 {
-		cfg.MaxActive = cfg.MinActive
-	}
 
 	var parents []*partition
 	// Release 0.6 has stored minimums without splitting. Other changes of such a topic must not need room for partitions.
-	setsMinimum := partitioning.GetSetMinActivePartitions() > 0
+	setsMinimum := req.GetAlterPartitioningSettings().GetSetMinActivePartitions() > 0
 	if s.rules.minimumSplits && setsMinimum && old.autoPartitioned() {
 		parents, err = cfg.splitToMinimum()
 		if err != nil {
@@ -77,9 +72,16 @@ func (s *Server) alterTopic(ctx context.Context, req *Ydb_Topic.AlterTopicReques
 	if len(req.GetAddConsumers()) == 0 && len(cfg.Partitions) == len(old.Partitions) {
 		room = store.RoomReserve // a shorter retention or fewer consumers can free space
 	}
+	reset := cfg.newVersions(old)
 	put := func(b *store.Batch) {
 		b.PutEntry(topic.entry.path, value)
+		for _, name := range reset {
+			topic.resetOffsets(b, name)
+		}
 		for _, name := range req.GetDropConsumers() {
+			if s.rules.cluster && cfg.consumer(name) != nil {
+				continue // The request adds it again. YDB sees only the resulting list, and so keeps its offsets.
+			}
 			for _, p := range topic.partitions() {
 				p.forget(b, name)
 			}
@@ -89,6 +91,11 @@ func (s *Server) alterTopic(ctx context.Context, req *Ydb_Topic.AlterTopicReques
 		return err
 	}
 	s.tree.resized(topic.entry.path, now)
+	for _, name := range reset {
+		for _, p := range topic.partitions() {
+			p.interruptReader(name)
+		}
+	}
 	for _, g := range topic.allGroups() {
 		if cfg.consumer(g.consumer) == nil {
 			g.end(schemeError("no read rule provided for consumer '%s' in topic '%s'", g.consumer, topic.entry.path))
@@ -105,6 +112,7 @@ func (p *partition) forget(b *store.Batch, consumer string) {
 	defer p.mu.Unlock()
 	delete(p.commits, consumer)
 	delete(p.readBytes, consumer)
+	delete(p.uncommitted, consumer)
 	if ps := p.readers[consumer]; ps != nil {
 		ps.interrupted = true
 		delete(p.readers, consumer)
@@ -158,6 +166,9 @@ func (c *topicConfig) alter(req *Ydb_Topic.AlterTopicRequest, profile *rules) er
 		}
 	}
 	if err := c.alterPartitioning(req.GetAlterPartitioningSettings()); err != nil {
+		return err
+	}
+	if err := c.applyZeroMaximum(req.GetAlterPartitioningSettings(), profile); err != nil {
 		return err
 	}
 	if err := c.alterConsumers(req, profile); err != nil {
@@ -221,6 +232,19 @@ func (c *topicConfig) alterPartitioning(set *Ydb_Topic.AlterPartitioningSettings
 	return nil
 }
 
+// applyZeroMaximum handles a request that sets the maximum partition count to 0. Without a profile, that removes the limit.
+// Source: ydb/core/tx/schemeshard/schemeshard__operation_alter_pq.cpp.
+func (c *topicConfig) applyZeroMaximum(set *Ydb_Topic.AlterPartitioningSettings, profile *rules) error {
+	switch {
+	case set == nil || set.SetMaxActivePartitions == nil || c.MaxActive != 0:
+	case profile.zeroMaximumIsMinimum:
+		c.MaxActive = c.MinActive
+	case profile.cluster && c.autoPartitioned():
+		return schemeFailure(Ydb.StatusIds_BAD_REQUEST, "StatusInvalidParameter", "Invalid min and max partition count specified: %d > 0", c.MinActive)
+	}
+	return nil
+}
+
 func (c *topicConfig) alterConsumers(req *Ydb_Topic.AlterTopicRequest, r *rules) error {
 	for _, name := range req.GetDropConsumers() {
 		if c.consumer(name) == nil {
@@ -242,6 +266,9 @@ func (c *topicConfig) alterConsumers(req *Ydb_Topic.AlterTopicRequest, r *rules)
 		cons := c.consumer(in.GetName())
 		if cons == nil {
 			return statusf(Ydb.StatusIds_NOT_FOUND, "consumer %s is missing", in.GetName())
+		}
+		if err := checkVersion(in.GetName(), in.GetAlterAttributes()); err != nil {
+			return err
 		}
 		cons.alter(in, r)
 	}

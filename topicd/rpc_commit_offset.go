@@ -12,13 +12,14 @@ import (
 // CommitOffset sets the offset of a consumer on one partition.
 //
 // Without a read session ID, the offset may move backwards, and the session that reads the partition is
-// interrupted. Under a profile that session ends with SESSION_EXPIRED, and otherwise it restarts at the new offset.
-// With a read session ID, only the session that holds the partition may commit, and only forwards.
+// interrupted. With a read session ID, only the session that holds the partition may commit, and only forwards. That
+// session is not told. YDB 24.4 ignores the ID.
 //
 // The call may also change the ancestors and descendants of the partition; see relativeCommits.
 //
-// Errors: BAD_REQUEST for an offset outside the retained range; SCHEME_ERROR for a missing topic, consumer or
-// partition; SESSION_EXPIRED if another session holds the partition.
+// Errors: BAD_REQUEST for an offset that checkOffset rejects; SCHEME_ERROR for a missing topic, consumer or
+// partition; SESSION_EXPIRED if the session does not hold the partition; ABORTED if it does not hold an unfinished
+// ancestor. A profile also returns ABORTED instead of SESSION_EXPIRED if the partition has relatives.
 func (s *Server) CommitOffset(ctx context.Context, req *Ydb_Topic.CommitOffsetRequest) (*Ydb_Topic.CommitOffsetResponse, error) {
 	err := s.unary(ctx, "CommitOffset", func(ctx context.Context) error { return s.commitOffset(ctx, req) })
 	return &Ydb_Topic.CommitOffsetResponse{Operation: operation(&Ydb_Topic.CommitOffsetResult{}, err)}, nil
@@ -32,10 +33,11 @@ const (
 	// relativesAdjusted commits the unfinished ancestors to their ends. A call without a read session ID that leaves
 	// its partition unfinished also resets the descendants that have commits. No version of YDB does exactly this.
 	relativesAdjusted relativeCommits = iota
-	// relativesIgnored changes only the named partition.
+	// relativesIgnored changes only the named partition. It ignores the read session ID, and never rewinds a finished parent.
 	relativesIgnored
 	// relativesReset commits every ancestor to its end. A call without a read session ID also resets every descendant
-	// to 0 and interrupts the readers of all relatives, even if it repeats the current offset.
+	// to its start and interrupts the readers of all relatives, even if it repeats the current offset. If the partition
+	// has relatives, the call is a transaction, which clamps the offset to the retained range.
 	relativesReset
 )
 
@@ -52,15 +54,19 @@ func (s *Server) commitOffset(ctx context.Context, req *Ydb_Topic.CommitOffsetRe
 	if p == nil {
 		return schemeError("partition id not found in topic: %d", req.GetPartitionId())
 	}
+	session := req.GetReadSessionId()
+	if s.rules.relatives == relativesIgnored {
+		session = ""
+	}
 	var moved []*partition
 	if err := s.commit(ctx, store.RoomReserve, func(b *store.Batch) error {
 		var err error
-		moved, err = p.setCommit(b, req)
+		moved, err = p.setCommit(b, consumer, session, req.GetOffset())
 		return err
 	}); err != nil {
 		return err
 	}
-	if req.GetReadSessionId() == "" {
+	if session == "" {
 		for _, m := range moved {
 			m.interruptReader(consumer)
 		}
@@ -71,32 +77,43 @@ func (s *Server) commitOffset(ctx context.Context, req *Ydb_Topic.CommitOffsetRe
 	return nil
 }
 
-// interruptReader takes the partition from the session that held it when its offset was set from outside.
+// interruptReader tells the session that held the partition that its offset was set from outside. Without a profile, the
+// partition restarts at the new offset. YDB's releases end the session only at its next read or commit.
 // Source: ydb/core/persqueue/pqtablet/partition/partition.cpp, CommitUserAct.
 func (p *partition) interruptReader(consumer string) {
-	if !p.topic.srv.rules.cluster {
+	profile := &p.topic.srv.rules
+	if !profile.cluster {
 		p.topic.group(consumer).interrupt(p.id)
 		return
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if ps := p.readers[consumer]; ps != nil && ps.interrupted {
-		ps.session.end(statusf(Ydb.StatusIds_SESSION_EXPIRED, "the offset of partition %d was set outside the session", p.id))
+	if ps := p.reader(consumer); profile.idleSessionsExpire && ps != nil && ps.isInterrupted() {
+		ps.session.end(ps.errInterrupted())
 	}
 }
 
 // setCommit validates and stores an offset, and changes the partition's relatives. It returns the partitions whose
 // offsets it has set, and runs in the committer.
-func (p *partition) setCommit(b *store.Batch, req *Ydb_Topic.CommitOffsetRequest) ([]*partition, error) {
+func (p *partition) setCommit(b *store.Batch, consumer, session string, offset int64) ([]*partition, error) {
 	if p.topic.gone.Load() {
 		return nil, p.topic.errDropped()
 	}
-	changes, err := p.checkCommit(req)
-	if err != nil || !changes {
+	external := session == ""
+	if !external {
+		if err := p.checkSession(consumer, session, offset); err != nil {
+			return nil, err
+		}
+		if committed := p.committed(consumer); offset <= committed {
+			if !p.commitsInTransaction() {
+				return nil, nil
+			}
+			offset = committed
+		}
+	}
+	offset, err := p.checkOffset(consumer, offset)
+	if err != nil {
 		return nil, err
 	}
-	consumer := req.GetConsumer()
-	external := req.GetReadSessionId() == ""
+
 	var moved []*partition
 	move := func(target *partition, offset int64) {
 		target.moveCommit(b, consumer, p, offset)
@@ -106,7 +123,7 @@ func (p *partition) setCommit(b *store.Batch, req *Ydb_Topic.CommitOffsetRequest
 		}
 		moved = append(moved, target)
 	}
-	move(p, req.GetOffset())
+	move(p, offset)
 
 	rule := p.topic.srv.rules.relatives
 	if rule == relativesIgnored {
@@ -125,10 +142,17 @@ func (p *partition) setCommit(b *store.Batch, req *Ydb_Topic.CommitOffsetRequest
 	cfg := p.topic.config.Load()
 	for _, id := range cfg.descendants(p.id) {
 		if descendant := cfg.parts[id]; always || descendant.committed(consumer) > 0 {
-			move(descendant, 0)
+			start, _ := descendant.bounds()
+			move(descendant, start)
 		}
 	}
 	return moved, nil
+}
+
+// commitsInTransaction reports whether CommitOffset on the partition is a transaction over its relatives.
+func (p *partition) commitsInTransaction() bool {
+	c := p.config()
+	return p.topic.srv.rules.relatives == relativesReset && len(c.Parents)+len(c.Children) > 0
 }
 
 // markInterrupted discards the queued commits of the session that holds the partition.
@@ -151,30 +175,44 @@ func (p *partition) moveCommit(b *store.Batch, consumer string, requested *parti
 	p.reportCommit(consumer, requested, old, offset)
 }
 
-// checkCommit validates a request for the partition. It returns false if there is nothing to change.
-func (p *partition) checkCommit(req *Ydb_Topic.CommitOffsetRequest) (bool, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	consumer := req.GetConsumer()
-	offset := req.GetOffset()
-	session := req.GetReadSessionId()
-	if session != "" {
-		actual := ""
-		if ps := p.readers[consumer]; ps != nil {
-			actual = ps.session.id
-		}
-		if actual != session {
-			return false, statusf(Ydb.StatusIds_SESSION_EXPIRED, "set offset in already dead session %s actual is %s", session, actual)
-		}
-		if offset <= p.commits[consumer] {
-			return false, nil
-		}
+// checkSession checks that a session holds every partition that its CommitOffset would change.
+// Source: ydb/core/persqueue/pqtablet/partition/partition.cpp, BeginTransactionData.
+func (p *partition) checkSession(consumer, session string, offset int64) error {
+	holds := func(target *partition) bool {
+		ps := target.reader(consumer)
+		return ps != nil && ps.session.id == session && !ps.isInterrupted()
 	}
+	_, end := p.bounds()
 	switch {
-	case offset < p.start:
-		return false, badRequest("set offset %d to past: the partition starts at %d", offset, p.start)
-	case offset > p.end:
-		return false, badRequest("strict commit can't set offset %d to future: the partition ends at %d", offset, p.end)
+	case holds(p):
+	case !p.commitsInTransaction():
+		return statusf(Ydb.StatusIds_SESSION_EXPIRED, "set offset in already dead session %s", session)
+	case offset < end || !p.ended(consumer):
+		return statusf(Ydb.StatusIds_ABORTED, "session %s does not hold partition %d", session, p.id)
 	}
-	return true, nil
+
+	lenient := !p.topic.srv.rules.cluster
+	for _, ancestor := range p.ancestors() {
+		finished := ancestor.ended(consumer) || (lenient && ancestor.drained(consumer))
+		if !finished && !holds(ancestor) {
+			return statusf(Ydb.StatusIds_ABORTED, "session %s does not hold the unfinished partition %d", session, ancestor.id)
+		}
+	}
+	return nil
+}
+
+// checkOffset validates the offset of a CommitOffset, and returns the one to store.
+func (p *partition) checkOffset(consumer string, offset int64) (int64, error) {
+	profile := &p.topic.srv.rules
+	start, end := p.bounds()
+	switch {
+	case offset >= 0 && p.commitsInTransaction():
+	case offset < 0, offset < start && profile.pastCommitsRejected:
+		return 0, badRequest("set offset %d to past: the partition starts at %d", offset, start)
+	case offset > end:
+		return 0, badRequest("strict commit can't set offset %d to future: the partition ends at %d", offset, end)
+	case offset < end && profile.relatives == relativesIgnored && p.ended(consumer):
+		return 0, badRequest("set offset %d to past for consumer %s for inactive partition", offset, consumer)
+	}
+	return min(max(offset, start), end), nil
 }

@@ -52,7 +52,9 @@ func (s *Server) serveRead(ctx context.Context, stream readStream) error {
 	session.stream = stream
 	session.name = s.readerName(ctx, init)
 	session.splitAware = init.GetAutoPartitioningSupport()
-	session.maxInflight = int64(min(init.GetPartitionMaxInFlightBytes(), math.MaxInt64))
+	if !s.rules.noInflightLimit {
+		session.maxInflight = int64(min(init.GetPartitionMaxInFlightBytes(), math.MaxInt64))
+	}
 	for _, t := range targets {
 		if !t.topic.join(session) {
 			return t.topic.errDropped()

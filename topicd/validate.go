@@ -132,7 +132,7 @@ func checkAttributes(attrs map[string]string) error {
 // consumerAttributes returns the consumer attributes that a YDB cluster keeps.
 func consumerAttributes(in map[string]string) map[string]string {
 	out := make(map[string]string)
-	for _, name := range []string{"_version", "_service_type", "_service_type_password"} {
+	for _, name := range []string{versionAttribute, "_service_type", "_service_type_password"} {
 		if v, ok := in[name]; ok {
 			out[name] = v
 		}
