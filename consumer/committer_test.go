@@ -200,9 +200,9 @@ func TestChildThatWaitsForItsParentIsNotStalled(t *testing.T) {
 	})
 }
 
-// The owner of a finished parent commits it again, so that a rewind does not block the children.
+// The owner of a finished parent commits it again, so that a rewind does not block the children. YDB 24.4 refuses the rewind.
 func TestRewoundParentIsCommittedAgain(t *testing.T) {
-	onEveryVersion(t, func(t *testing.T, s *stack) {
+	test := func(t *testing.T, s *stack) {
 		s.write(0, plain("parent")...)
 		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.write(1, plain("1")...)
@@ -216,7 +216,10 @@ func TestRewoundParentIsCommittedAgain(t *testing.T) {
 		if got := s.committed(topic, shared, 1); got != 2 {
 			t.Errorf("the child is committed to %d, want 2", got)
 		}
-	})
+	}
+	for _, profile := range []topicd.Profile{topicd.Profile251, topicd.Profile253, topicd.ProfileNewest, topicd.ProfileMain} {
+		t.Run(string(profile), func(t *testing.T) { splittingAs(t, profile, test) })
+	}
 }
 
 func TestCloseCommitsWhatIsDue(t *testing.T) {
@@ -306,8 +309,9 @@ func TestLostConfirmationIsNotAStall(t *testing.T) {
 	})
 }
 
+// Only YDB's main branch tells an idle session of another client's commit.
 func TestParentThatAnotherClientFinishesDeliversNothing(t *testing.T) {
-	soleMode.run(t, withSplittingStack(topicd.ProfileNewest, func(t *testing.T, s *stack) {
+	soleMode.run(t, withSplittingStack(topicd.ProfileMain, func(t *testing.T, s *stack) {
 		s.write(0, grouped("g", "1", "2")...)
 		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.write(1, grouped("g", "3")...)

@@ -39,11 +39,11 @@ func offsets(messages []consumer.Received) []int64 {
 }
 
 // Messages that another reader commits on the queue's consumer are finished. They are no longer
-// delivered, and a client that has received one can still delete it. An open commit session learns of
-// the commit at once. With a Home there may be none, and it takes effect when the queue is next opened.
+// delivered, and a client that has received one can still delete it. On YDB's main branch, an open commit session learns
+// of the commit at once. With a Home there may be none, and it takes effect when the queue is next opened.
 func TestExternalCommitForward(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
-		bubble(t, 1, func(t *testing.T, s *stack) {
+		splittingAs(t, topicd.ProfileMain, func(t *testing.T, s *stack) {
 			q := s.c.Queue(spec(fifo))
 			var sent []message
 			for _, body := range numbered("m", 8) {
@@ -81,6 +81,22 @@ func TestExternalCommitForward(t *testing.T) {
 			s.wantNone(s.c.Queue(spec(fifo)), time.Minute)
 		})
 	}
+}
+
+// YDB's releases tell an idle session nothing, so the queue learns of another reader's commit with its own next one.
+func TestExternalCommitIsNoticedAtNextCommit(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.write(0, plain("0", "1", "2", "3")...)
+		q := s.standard()
+		got := s.want(q, "0", "1", "2", "3")
+		s.commit(t, 0, 3)
+
+		s.delete(q, got["0"])
+		testcheck.Elapse(2 * time.Minute)
+		if again := offsets(s.receive(q, time.Second)); !slices.Equal(again, []int64{3}) {
+			t.Errorf("received %v behind a commit of 3, want [3]", again)
+		}
+	})
 }
 
 // Deleted messages do not reappear when another reader rewinds the offset, even after a restart.
