@@ -2,7 +2,10 @@ package publisher
 
 import (
 	"container/list"
+	"context"
+	"log/slog"
 	"math/rand/v2"
+	"path"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -99,6 +102,12 @@ func (p *Publisher) forgetLocked(g *group) {
 // pauseLocked delays the next attempt of g, with jitter so that groups do not retry at the same time.
 func (p *Publisher) pauseLocked(g *group, failure error) {
 	g.lastFailure = failure
+	if time.Since(p.logged) >= logInterval {
+		p.logged = time.Now()
+		p.opts.Logger.LogAttrs(context.Background(), slog.LevelWarn, "failed to send messages; retrying",
+			slog.String("queue", path.Base(p.opts.QueueURL)), slog.Any("error", failure))
+	}
+
 	if g.pause != nil {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"unicode/utf8"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -37,10 +38,14 @@ type Options struct {
 
 	// MaxInFlight is the maximum number of concurrent requests. The default is 8.
 	MaxInFlight int
+
+	// Logger gets a warning about failures that are retried, at most every ten seconds. nil disables logging.
+	Logger *slog.Logger
 }
 
 func (o Options) withDefaults() Options {
 	o.MaxInFlight = cmp.Or(o.MaxInFlight, defaultMaxInFlight)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -74,6 +75,23 @@ func TestManyGroupsDoNotFloodAFailingServer(t *testing.T) {
 		if got := len(c.all()); got > 800 {
 			t.Errorf("got %d requests in 10 s, want at most 8 in 100 ms", got)
 		}
+	})
+}
+
+func TestRetriesAreLoggedEveryTenSeconds(t *testing.T) {
+	bubble(t, func(t *testing.T, c *scripted) {
+		var log testcheck.Log
+		p := c.open(publisher.Options{QueueURL: "http://host/q.fifo", Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		publishAll(t, p, generate(100, inOwnGroup))
+		expectEqual(t, "the records of a healthy publisher", log.Count("level="), 0)
+
+		c.script = always(reply{err: errThrottled})
+		ctx, cancel := context.WithTimeout(t.Context(), 25*time.Second)
+		defer cancel()
+		_, err := p.PublishAll(ctx, generate(100, inOwnGroup))
+
+		expectIs(t, err, context.DeadlineExceeded)
+		expectEqual(t, "the warnings", log.Count("WARN", "retrying", "queue=q.fifo", errThrottled.Error()), 3)
 	})
 }
 
