@@ -46,10 +46,8 @@ func (w *Worker) claimExtraLocked() int {
 	}
 
 	free, batch := w.capacityLocked()
+	free = min(free, w.shape.maxRequested-w.reserved)
 	if batch == 0 || free < batch || w.extraReceives >= w.throttle.limit() {
-		return 0
-	}
-	if w.opts.BulkHandler != nil && w.reserved+batch > maxBulkRequested {
 		return 0
 	}
 	w.extraReceives++

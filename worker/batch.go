@@ -12,10 +12,6 @@ const (
 	minSenders        = 2
 	maxSenders        = 16
 	handlersPerSender = 15
-	// maxBulkSenders lets the deletes of a BulkHandler keep up with its receives.
-	maxBulkSenders = maxBulkRequested / maxBatch
-	// bulkLinger fills the calls for a BulkHandler, whose changes arrive in bursts while all senders are free.
-	bulkLinger = time.Millisecond
 	// callTimeout limits one SQS call, including the SDK's own retries.
 	callTimeout = 15 * time.Second
 	maxQueued   = 100
@@ -49,13 +45,8 @@ type batcher struct {
 	call func(ctx context.Context, batch []change) (failed map[string]*entryError, err error)
 }
 
-func newBatcher(call func(context.Context, []change) (map[string]*entryError, error), o Options) *batcher {
-	b := &batcher{queued: make(chan *entry, maxQueued), overdue: make(chan *entry, maxQueued), call: call, senders: senders(o.Concurrency)}
-	if o.BulkHandler != nil {
-		b.senders = maxBulkSenders
-		b.linger = bulkLinger
-	}
-	return b
+func newBatcher(call func(context.Context, []change) (map[string]*entryError, error), s shape) *batcher {
+	return &batcher{queued: make(chan *entry, maxQueued), overdue: make(chan *entry, maxQueued), call: call, senders: s.senders, linger: s.linger}
 }
 
 // senders returns how many calls may be in flight for each queue of a batcher. Entries queue up

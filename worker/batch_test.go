@@ -26,7 +26,7 @@ func TestBatcherLeavesOut(t *testing.T) {
 			}
 			sent = append(sent, handles)
 			return map[string]*entryError{fmt.Sprint(slices.Index(handles, "kept 4")): {code: "InternalError"}}, nil
-		}, Options{})
+		}, shape{senders: minSenders})
 		b.senders = 1
 		ctx, end := context.WithCancel(t.Context())
 		var all, waiting sync.WaitGroup

@@ -62,7 +62,7 @@ func TestStuckBulkHandlersAreReplacedOnlyToSaveAttempts(t *testing.T) {
 			client.deliver(1, "never received")
 			var calls bulkCalls
 
-			r := s.run(worker.Options{Client: client, QueueURL: stubURL, Concurrency: 1, Prefetch: 1, Refresh: 50 * time.Second, HandlerTimeout: time.Second, BulkHandler: calls.of(neverReturning(t))})
+			r := s.run(worker.Options{Client: client, QueueURL: stubURL, Concurrency: 1, Prefetch: 1, BulkSize: 1, Refresh: 50 * time.Second, HandlerTimeout: time.Second, BulkHandler: calls.of(neverReturning(t))})
 			testcheck.Sleep(29 * time.Second)
 			calls.expectSizes(t, 1)
 			testcheck.Sleep(5 * time.Minute)
@@ -115,6 +115,32 @@ func TestLastAttemptsStayAloneLateInAStop(t *testing.T) {
 		calls.expectSizes(t, slices.Repeat([]int{1}, 10)...)
 		r.expectMetric("given_back_total", 0)
 	})
+}
+
+// A Worker that is stopped without waiting for its handler stands for a process that the message has killed.
+func TestMessageThatKillsItsWorkerIsDeadLetteredAlone(t *testing.T) {
+	t.Parallel()
+	for _, queue := range []string{"q", "q.fifo"} {
+		bubbleCase(t, queue, func(t *testing.T, s *stack) {
+			const attempts = 5
+			url := s.createLimited(queue, attempts)
+			s.sendJobs(url, 30)
+
+			for range attempts {
+				r := s.run(worker.Options{QueueURL: url, StopTimeout: -1, BulkHandler: failingOn("17", neverReturning(t))})
+				testcheck.Sleep(5 * time.Second)
+				if err := r.end(); !errors.Is(err, worker.ErrAbandoned) {
+					t.Fatalf("Run returned %v, want ErrAbandoned", err)
+				}
+				testcheck.Sleep(time.Minute)
+			}
+
+			if left := s.drain(url); len(left) > 0 {
+				t.Errorf("the queue still has %q", left)
+			}
+			s.expectDeadLetters(url, "17")
+		})
+	}
 }
 
 // attempts checks that a BulkHandler sees every receive of each message, and in FIFO order.

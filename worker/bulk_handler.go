@@ -3,8 +3,8 @@ package worker
 import (
 	"context"
 	"log/slog"
+	"math/bits"
 	"slices"
-	"time"
 )
 
 // BulkHandler processes many messages in one call, for example with a bulk insert. It returns one
@@ -13,28 +13,35 @@ import (
 // message loses its lease.
 //
 // In a FIFO queue, the messages of a group are in order. Once one of them has an outcome other than
-// [Ack] or [Drop], the handler must skip the later ones: they return to the queue, whatever their
-// outcomes. Under a redrive policy, a batch has at most one message of each group.
+// [Ack] or [Drop], the handler must skip the later ones: whatever their outcomes, they follow
+// it into the next call after [Wait], and otherwise return to the queue. Under a redrive policy, a
+// batch has at most one message of each group.
 //
 // A call fails if it panics, exceeds Options.HandlerTimeout or returns the wrong number of outcomes.
 // It then deletes nothing. The Worker logs the failure, and calls the handler again with each tenth of
 // the batch, and so on. That uses up no attempts. Only a message that fails alone counts as [Unfinished].
 //
-// A handler may also retry a whole batch because of one message. To free the others, a message gets a
-// call of its own on receive 4, 8, 16 and so on, and on its last allowed receive under a redrive policy.
-// Batches therefore need a maxReceiveCount above 1.
+// A handler may also retry a whole batch because of one message. If that keeps happening, the Worker
+// occasionally divides the batch in the same way, to free the other messages.
+//
+// A crash leaves no chance to divide a batch. So under a redrive policy, a message gets a call of its
+// own on its last allowed receive. Batches therefore need a maxReceiveCount above 1.
 type BulkHandler func(ctx context.Context, batch []Message) []Outcome
 
-// failedBatchParts is the number of parts into which a failed batch is divided. With halves, a message that always
-// times out would hold up the others for eleven time limits instead of four.
-const failedBatchParts = 10
+const (
+	// failedBatchParts is the number of parts into which a failed batch is divided. With halves, a message that always
+	// times out would hold up the others for eleven time limits instead of four.
+	failedBatchParts = 10
+	// firstSearch is the first receive count at which a retried batch is divided. The next are its doubles.
+	firstSearch = 4
+)
 
-// handleBulk gives the messages of j their outcomes. It divides a batch whose call fails, until ctx ends.
-func (w *Worker) handleBulk(ctx context.Context, j *job) {
+// handle gives outcomes to list, which are messages of j. It divides a shared call that fails, until ctx ends.
+func (w *Worker) handle(ctx context.Context, j *job, list []*delivery) {
 	stoppedGroups := map[string]bool{}
 	inStoppedGroup := func(d *delivery) bool { return stoppedGroups[d.message.GroupID] }
 
-	pending := [][]*delivery{slices.Clone(j.batch)}
+	pending := [][]*delivery{slices.Clone(list)}
 	for len(pending) > 0 {
 		batch := slices.DeleteFunc(pending[0], inStoppedGroup)
 		pending = pending[1:]
@@ -42,8 +49,8 @@ func (w *Worker) handleBulk(ctx context.Context, j *job) {
 			continue
 		}
 
-		succeeded := w.call(ctx, batch, w.callBulk)
-		if succeeded || len(batch) == 1 {
+		succeeded := w.call(ctx, batch) && !mayHideCulprit(batch)
+		if succeeded || len(batch) == 1 || !w.shape.pools {
 			for _, d := range batch {
 				if d.queue.fifo && !d.outcome.deletes() {
 					stoppedGroups[d.message.GroupID] = true
@@ -54,31 +61,30 @@ func (w *Worker) handleBulk(ctx context.Context, j *job) {
 			pending = append(slices.Collect(slices.Chunk(batch, partSize)), pending...)
 		}
 
-		if len(pending) > 0 && !w.restartTimeLimit(ctx, j) {
+		if len(pending) > 0 && !w.restartTimeLimit(ctx, j, 0) {
 			return
 		}
 	}
 }
 
-// restartTimeLimit prepares j for another call of the handler. It fails if ctx, the context of j, has ended.
-func (w *Worker) restartTimeLimit(ctx context.Context, j *job) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-
-	if ctx.Err() != nil {
-		return false
+// mayHideCulprit reports whether the handler has retried all of batch, and it is time to search for a message that
+// causes this. Only some receives search, because in an outage each part fails too.
+func mayHideCulprit(batch []*delivery) bool {
+	isDue := func(d *delivery) bool {
+		count := d.message.ReceiveCount
+		return count >= firstSearch && bits.OnesCount(uint(count)) == 1
 	}
-	j.started = time.Now()
-	return true
+	isNoRetry := func(d *delivery) bool { return d.outcome.deletes() || d.outcome.kind == kindWait }
+	return slices.ContainsFunc(batch, isDue) && !slices.ContainsFunc(batch, isNoRetry)
 }
 
-// callBulk is the invocation of a BulkHandler.
 func (w *Worker) callBulk(ctx context.Context, batch []*delivery) bool {
 	messages := messagesOf(batch)
 	outcomes := w.opts.BulkHandler(ctx, messages)
+	waitsAlone := len(outcomes) == 1 && outcomes[0].kind == kindWait
 
 	switch {
-	case hasTimedOut(ctx):
+	case hasTimedOut(ctx) && !waitsAlone:
 		return false
 	case len(outcomes) != len(batch):
 		w.log.LogAttrs(ctx, slog.LevelError, "handler returned the wrong number of outcomes",

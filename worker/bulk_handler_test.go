@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -249,6 +248,40 @@ func TestPartsOfAFailedCallKeepTheOrder(t *testing.T) {
 	})
 }
 
+// The call of all four fails, and the part with b then has an outcome of its own.
+func TestLaterPartsOfAFailedCallDoNotOvertake(t *testing.T) {
+	t.Parallel()
+	for outcome, want := range map[worker.Outcome]string{
+		worker.Retry():                 "a1 b1 b2 c2 d2",
+		worker.RetryAfter(time.Second): "a1 b1 b2 c2 d2",
+		worker.Wait(errDown):           "a1 b1 b1 c1 d1",
+	} {
+		bubbleCase(t, outcome.String(), func(t *testing.T, s *stack) {
+			url := s.fourInAGroup()
+			var calls bulkCalls
+			parts := calls.of(func(_ context.Context, batch []worker.Message) []worker.Outcome {
+				if len(batch) == 1 && has(batch, "b") {
+					return all(batch, outcome)
+				}
+				return all(batch, worker.Ack())
+			})
+
+			s.run(worker.Options{QueueURL: url, BulkHandler: func(ctx context.Context, batch []worker.Message) []worker.Outcome {
+				if len(batch) == 4 {
+					panic("fault of a test")
+				}
+				return parts(ctx, batch)
+			}})
+			testcheck.Sleep(10 * time.Second)
+
+			if got := calls.deliveriesOf("g"); got != want {
+				t.Errorf("handled %q, want %q", got, want)
+			}
+			s.expect(url, "0", "0")
+		})
+	}
+}
+
 func TestSortedBatchDeletesNoOtherMessage(t *testing.T) {
 	t.Parallel()
 	for failing, wantCalls := range map[string]int{"none": 1, "c": 4} {
@@ -317,16 +350,22 @@ func TestNeighborsOfAHiddenCulpritAreHandled(t *testing.T) {
 	}
 }
 
-func TestOnlySomeRedeliveriesAreHandledAlone(t *testing.T) {
+// Only a batch that was retried as a whole is divided, and only now and then.
+func TestRedeliveredBatchIsDividedOnlyAfterItFails(t *testing.T) {
 	t.Parallel()
-	for count, batches := range map[int]int{1: 1, 2: 1, 3: 1, 4: 2, 5: 1, 8: 2, 12: 1, 16: 2} {
-		stubCase(t, strconv.Itoa(count), func(_ *testing.T, s *stack, c *stub) {
-			c.deliver(count, "a", "b")
-			r := s.run(worker.Options{Client: c, QueueURL: stubURL, BulkHandler: new(bulkCalls).taking(0)})
-			testcheck.Sleep(5 * time.Second)
+	retry := worker.RetryAfter(time.Hour)
+	for count, callsIfRetried := range map[int]int{1: 1, 2: 1, 3: 1, 4: 3, 5: 1, 8: 3, 12: 1, 16: 3} {
+		for outcomes, calls := range map[[2]worker.Outcome]int{{worker.Ack(), worker.Ack()}: 1, {worker.Ack(), retry}: 1, {retry, retry}: callsIfRetried} {
+			stubCase(t, fmt.Sprint(count, outcomes), func(_ *testing.T, s *stack, c *stub) {
+				c.deliver(count, "a", "b")
+				r := s.run(worker.Options{Client: c, QueueURL: stubURL, BulkHandler: func(_ context.Context, batch []worker.Message) []worker.Outcome {
+					return outcomes[:len(batch)]
+				}})
+				testcheck.Sleep(5 * time.Second)
 
-			r.expectMetric("batches_total", batches)
-		})
+				r.expectMetric("batches_total", calls)
+			})
+		}
 	}
 }
 

@@ -191,7 +191,7 @@ func ExampleBulkHandler() {
 			}
 
 			if err := insert(ctx, rows); err != nil {
-				return slices.Repeat([]worker.Outcome{worker.RetryAfter(time.Minute)}, len(batch))
+				return slices.Repeat([]worker.Outcome{worker.Wait(err)}, len(batch))
 			}
 			return outcomes
 		},

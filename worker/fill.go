@@ -2,21 +2,20 @@ package worker
 
 import (
 	"context"
-	"math/bits"
 	"slices"
 	"time"
 )
 
-// The messages for a BulkHandler wait in inventory.ready until they fill a batch, or until one of them is due.
+// This file decides which messages share a call. Heads wait in inventory.ready. One that needs a call of its own takes
+// the next free handler. The others wait until they fill a batch, or until one of them is due.
 
 const (
-	// maxBulkRequested limits the messages that the receives of a backlog ask for at once. Their sizes are unknown, so
-	// this bounds the memory if large messages follow small ones.
-	maxBulkRequested = 250
-	// firstOwnCall is the first receive count at which a message gets a call of its own. The next are its doubles.
-	firstOwnCall = 4
 	// fifoLull is how long a FIFO batch waits for a further response, if one of its groups has a backlog.
 	fifoLull = 50 * time.Millisecond
+	// maxBusyGroups limits filling.recent.
+	maxBusyGroups = 10
+	// busyWaitDivisor gives the part of the handler's running time for which a busy group waits for other messages.
+	busyWaitDivisor = 10
 )
 
 // load is an amount of messages.
@@ -26,21 +25,22 @@ func (l load) plus(other load) load { return load{l.messages + other.messages, l
 
 func (l load) exceeds(limit load) bool { return l.messages > limit.messages || l.bytes > limit.bytes }
 
-// filling is the state of the next batch of a BulkHandler. Worker.mu guards it.
+// filling is the state of the next shared call. Worker.mu guards it.
 type filling struct {
-	expected    load        // of each future message: the highest in the last response
-	lastArrival time.Time   // of a response with messages
-	flushed     time.Time   // Messages that were received until then are due.
-	lastCall    bool        // The shutdown is running out of time, so all messages are due, and wait for no handler.
-	timer       *time.Timer // starts the batch when it is due; nil if none is filling
+	expected load        // of each future message: the highest in the last response
+	lastLate time.Time   // when the last late message arrived
+	recent   []string    // the last groups that had a late message in a batch, at most one for each handler
+	flushed  time.Time   // Messages that were received until then are due.
+	lastCall bool        // The shutdown is running out of time, so all messages are due, and wait for no handler.
+	timer    *time.Timer // starts the batch when it is due; nil if none is filling
 }
 
-// bulkLimit returns the size of a full batch.
-func (w *Worker) bulkLimit() load {
+// batchLimit returns the size of a full batch.
+func (w *Worker) batchLimit() load {
 	if w.state.Load().maxReceives == 1 { // Every receive is the last.
-		return load{1, w.opts.BulkBytes}
+		return load{1, w.shape.limit.bytes}
 	}
-	return load{w.opts.BulkSize, w.opts.BulkBytes}
+	return w.shape.limit
 }
 
 // load returns how much of a batch d takes up, which is at most the whole.
@@ -51,39 +51,52 @@ func (d *delivery) load(limit load) load {
 	return load{1, min(d.bytes, limit.bytes)}
 }
 
-// needsOwnCallLocked reports whether the received message d must be kept from its neighbors, one of which may fail every batch.
-func (w *Worker) needsOwnCallLocked(d *delivery) bool {
-	count := d.message.ReceiveCount
-	isLast := w.state.Load().lastReceive(count, d.queue)
-	stillHangs := w.occupied[d.message.ID] > 0
-	// A failed batch returns as a whole, possibly forever. Only some receives split it, so that the backlog
-	// of a long outage is still handled in batches.
-	keepsFailing := count >= firstOwnCall && bits.OnesCount(uint(count)) == 1
-
-	return isLast || stillHangs || keepsFailing
+// queued returns how long a FIFO message was in the queue before its first receive, and 0 for other messages.
+func (d *delivery) queued() time.Duration {
+	if !d.queue.fifo {
+		return 0
+	}
+	return max(d.message.FirstReceived.Sub(d.message.Sent), 0)
 }
 
-// noteBulkArrivalLocked prepares the messages of a response for batches.
-func (w *Worker) noteBulkArrivalLocked(list []*delivery) {
-	limit := w.bulkLimit()
+// isLate reports whether d shows that its FIFO group has a backlog.
+func (w *Worker) isLate(d *delivery) bool { return d.queue.fifo && d.queued() >= w.opts.BulkWait }
+
+// needsOwnCallLocked reports whether the received message d must be kept from its neighbors. A call that ends the
+// process or never returns cannot be divided.
+func (w *Worker) needsOwnCallLocked(d *delivery) bool {
+	isLast := w.state.Load().lastReceive(d.message.ReceiveCount, d.queue)
+	stillHangs := w.occupied[d.message.ID] > 0
+	return !w.shape.pools || isLast || stillHangs
+}
+
+// noteArrivalLocked prepares the messages of a response for batches.
+func (w *Worker) noteArrivalLocked(list []*delivery) {
+	limit := w.batchLimit()
 	expected := load{1, 1}
 	for _, d := range list {
 		d.bytes = d.message.size()
 		d.alone = w.needsOwnCallLocked(d)
+		if w.isLate(d) {
+			d.busy = slices.Contains(w.filling.recent, d.message.GroupID)
+			w.filling.lastLate = d.received
+		}
 
 		l := d.load(limit)
 		expected = load{max(expected.messages, l.messages), max(expected.bytes, l.bytes)}
 	}
-
 	w.filling.expected = expected
-	w.filling.lastArrival = time.Now()
 }
 
-// bulkRoomLocked returns how many more messages the batches of the free handlers can be expected to take.
-func (w *Worker) bulkRoomLocked() int {
-	limit := w.bulkLimit()
+// roomLocked returns how many more messages the free handlers can be expected to take. It is negative if messages wait for a handler.
+func (w *Worker) roomLocked() int {
+	limit := w.batchLimit()
 	var waiting load
 	for _, head := range w.ready {
+		if head.alone {
+			waiting = waiting.plus(limit)
+			continue
+		}
 		for _, d := range w.runLocked(head) {
 			waiting = waiting.plus(d.load(limit))
 		}
@@ -95,17 +108,17 @@ func (w *Worker) bulkRoomLocked() int {
 	return int(min(int64(byCount), byBytes))
 }
 
-// takeBulkLocked removes the next batch from the ready messages. If that is still filling, it sets the timer and returns nil.
-func (w *Worker) takeBulkLocked(ctx context.Context) []run {
+// takeRunsLocked removes the next batch from the ready messages. If that is still filling, it sets the timer and returns nil.
+func (w *Worker) takeRunsLocked(ctx context.Context) []run {
 	if at := slices.IndexFunc(w.ready, func(d *delivery) bool { return d.alone }); at >= 0 {
-		alone := w.ready[at]
+		r := w.runLocked(w.ready[at])
 		w.ready = slices.Delete(w.ready, at, at+1)
-		return []run{{alone}}
+		return []run{slices.Clone(r[:min(len(r), w.shape.ownCall)])}
 	}
 
 	q := w.state.Load() // Both passes must see the same policy.
 	heads, messages, full := w.measureBatchLocked(q)
-	if wait := time.Until(w.dueLocked()); !full && wait > 0 {
+	if wait := w.waitLocked(); !full && wait > 0 {
 		w.filling.timer = time.AfterFunc(wait, func() { w.startAfter(ctx, func() {}) })
 		return nil
 	}
@@ -115,14 +128,19 @@ func (w *Worker) takeBulkLocked(ctx context.Context) []run {
 		r := w.bulkRunLocked(q, head)
 		runs[i] = slices.Clone(r[:min(len(r), messages)])
 		messages -= len(runs[i])
+		if w.isLate(head) {
+			w.filling.recent = append(w.filling.recent, head.message.GroupID)
+		}
 	}
+	excess := len(w.filling.recent) - min(w.opts.Concurrency, maxBusyGroups)
+	w.filling.recent = slices.Delete(w.filling.recent, 0, max(excess, 0))
 	w.ready = slices.Delete(w.ready, 0, heads)
 	return runs
 }
 
 // measureBatchLocked returns how many of the ready heads fit into one batch, and how many messages of their runs.
 func (w *Worker) measureBatchLocked(q *queueState) (heads, messages int, full bool) {
-	limit := w.bulkLimit()
+	limit := w.batchLimit()
 	var batch load
 	for _, head := range w.ready {
 		for _, d := range w.bulkRunLocked(q, head) {
@@ -148,30 +166,37 @@ func (w *Worker) bulkRunLocked(q *queueState, head *delivery) run {
 	return r
 }
 
-// dueLocked returns when the ready messages stop waiting for more.
-//
-// SQS returns nothing of a FIFO group while the Worker holds a part of it, so a few busy groups never fill a batch, and
-// would advance by only one receive per BulkWait. If a message has already spent that long in the queue, the batch
-// therefore waits only while responses keep arriving. Those to extra receives are on their way, however distant the server.
-func (w *Worker) dueLocked() time.Time {
-	oldest := time.Now()
-	backlog := false
+// waitLocked returns how much longer the ready messages wait for more.
+func (w *Worker) waitLocked() time.Duration {
+	wait := w.opts.BulkWait
 	for _, d := range w.ready {
-		if d.received.Before(oldest) {
-			oldest = d.received
-		}
-		backlog = backlog || d.queue.fifo && d.message.FirstReceived.Sub(d.message.Sent) >= w.opts.BulkWait
+		wait = min(wait, w.patienceLocked(d)-time.Since(d.received))
+	}
+	return wait
+}
+
+// patienceLocked returns for how long after its receive the head d waits for a batch to fill.
+//
+// SQS returns nothing of a FIFO group while the Worker holds a part of it, so every wait delays the whole group. The
+// time in the queue therefore counts towards BulkWait. A late message has none left, but a backlog of many groups
+// should fill its batches, so it waits while other late ones keep arriving. The responses to extra receives are on their
+// way, however distant the server. Once a group comes round again, it hardly waits, and so keeps the pace of a Handler.
+func (w *Worker) patienceLocked(d *delivery) time.Duration {
+	switch {
+	case w.filling.lastCall, !d.received.After(w.filling.flushed):
+		return 0
+	case !w.isLate(d):
+		return w.opts.BulkWait - d.queued()
 	}
 
-	due := oldest.Add(w.opts.BulkWait)
-	lull := w.filling.lastArrival.Add(fifoLull)
-	switch {
-	case w.filling.lastCall, !oldest.After(w.filling.flushed):
-		return oldest
-	case backlog && w.extraReceives == 0 && lull.Before(due):
-		return lull
+	patience := w.opts.BulkWait
+	if w.extraReceives == 0 {
+		patience = min(patience, w.filling.lastLate.Sub(d.received)+fifoLull)
 	}
-	return due
+	if d.busy {
+		patience = min(patience, (w.jobTime / busyWaitDivisor).Truncate(time.Millisecond)) // Timers are no finer.
+	}
+	return patience
 }
 
 func (f *filling) stopTimer() {

@@ -177,16 +177,16 @@ func TestBulkWorkerWithOneAttemptAsksForOneMessagePerHandler(t *testing.T) {
 }
 
 func TestGroupSuccessorGetsACallOfItsOwn(t *testing.T) {
-	stubCase(t, "fourth receive", func(t *testing.T, s *stack, c *stub) {
-		failing := inGroup("c", "g")
-		failing.Attributes["ApproximateReceiveCount"] = "4"
-		c.responses <- received{messages: []types.Message{inGroup("a", "g"), inGroup("b", "g"), failing}}
+	stubCase(t, "it still hangs", func(t *testing.T, s *stack, c *stub) {
+		c.deliver(1, "c")
 		var calls bulkCalls
+		s.run(worker.Options{Client: c, QueueURL: stubURL + ".fifo", HandlerTimeout: time.Second, BulkHandler: calls.of(failingOn("c", neverReturning(t)))})
+		testcheck.Sleep(time.Minute)
 
-		s.run(worker.Options{Client: c, QueueURL: stubURL + ".fifo", BulkHandler: calls.taking(0)})
+		c.deliver(2, "a", "b", "c")
 		testcheck.Sleep(5 * time.Second)
 
-		calls.expectSizes(t, 2, 1)
+		calls.expectSizes(t, 1, 2, 1)
 	})
 }
 
@@ -303,7 +303,8 @@ func TestBusyHandlerWithASmallBatchHoardsNothing(t *testing.T) {
 }
 
 func TestMessagesForCallsOfTheirOwnAreNotHoarded(t *testing.T) {
-	stubCase(t, "fourth receive", func(t *testing.T, s *stack, c *stub) {
+	stubCase(t, "last receive", func(t *testing.T, s *stack, c *stub) {
+		c.onAttributes = fixedAttributes(redrive("dead", 4))
 		c.deliver(4, "a", "b")
 		s.run(worker.Options{Client: c, QueueURL: stubURL, Concurrency: 5, BulkHandler: new(bulkCalls).taking(10 * time.Second)})
 		testcheck.Sleep(time.Second)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime/debug"
+	"sync"
 )
 
 // Handler processes one message and returns its outcome. ctx is cancelled when the lease
@@ -19,18 +20,28 @@ type Handler func(ctx context.Context, m Message) Outcome
 //
 // The Worker deletes the first finished messages with one call. If a message is left, next is
 // the outcome of batch[finished], and the later messages return to the queue. [Ack] means that no
-// message has failed: it deletes nothing more, and batch[finished] returns to the queue too.
+// message has failed: it deletes nothing more, and batch[finished] returns to the queue too. After
+// [Wait], the handler is called again with batch[finished:], and the deletes follow the last call.
 //
 // A panic counts as 0 and [Unfinished]. So does an invalid result, which is logged: a count
 // outside 0 to len(batch), or 0 with Ack.
 type BatchHandler func(ctx context.Context, batch []Message) (finished int, next Outcome)
 
-// invocation calls one kind of handler with a batch. If the result is valid, it gives the messages their outcomes and
-// returns true. Otherwise they stay unfinished.
-type invocation func(ctx context.Context, batch []*delivery) bool
+// call makes one call of the handler. It returns false after a panic or an invalid result, which leave the messages unfinished.
+func (w *Worker) call(ctx context.Context, batch []*delivery) (succeeded bool) {
+	for _, d := range batch {
+		d.outcome = Unfinished()
+		d.skipped = false
+	}
 
-// call makes one call of the handler, within Options.HandlerTimeout. It returns false after a panic or an invalid result.
-func (w *Worker) call(ctx context.Context, batch []*delivery, invoke invocation) bool {
+	var handler sync.WaitGroup // The handler may end its goroutine with runtime.Goexit.
+	handler.Go(func() { succeeded = w.invoke(ctx, batch) })
+	handler.Wait()
+	return succeeded
+}
+
+// invoke runs the handler within Options.HandlerTimeout, and recovers from its panic.
+func (w *Worker) invoke(ctx context.Context, batch []*delivery) bool {
 	id := slog.String("message_id", batch[0].message.ID)
 	size := slog.Int("messages", len(batch))
 	if w.opts.HandlerTimeout > 0 {
@@ -51,7 +62,7 @@ func (w *Worker) call(ctx context.Context, batch []*delivery, invoke invocation)
 	}()
 
 	w.metrics.called(len(batch))
-	return invoke(ctx, batch)
+	return w.shape.invoke(ctx, batch)
 }
 
 // decisiveOutcome returns the first outcome in batch that is not Ack, if there is one.
@@ -64,13 +75,11 @@ func decisiveOutcome(batch []*delivery) Outcome {
 	return Ack()
 }
 
-// callSingle is the invocation of a Handler.
 func (w *Worker) callSingle(ctx context.Context, batch []*delivery) bool {
 	batch[0].outcome = w.opts.Handler(ctx, batch[0].message)
 	return true
 }
 
-// callBatch is the invocation of a BatchHandler.
 func (w *Worker) callBatch(ctx context.Context, batch []*delivery) bool {
 	finished, next := w.opts.BatchHandler(ctx, messagesOf(batch))
 

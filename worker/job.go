@@ -16,14 +16,15 @@ func (r run) last() *delivery { return r[len(r)-1] }
 
 // job is the work of one handler, until its messages are settled. Only a BulkHandler gets several runs.
 type job struct {
-	runs      []run
-	batch     []*delivery             // the messages of all runs
 	cancel    context.CancelCauseFunc // cancels the handler
 	postponed bool                    // the handler is not called, because the first message keeps hanging
+	settling  sync.WaitGroup
 
-	// Guarded by Worker.mu.
-	started time.Time // of the handler's current call
-	stuck   bool      // the handler has outlasted both its time limit and a lease
+	// Guarded by Worker.mu. The goroutine of the job needs it only to change runs and batch.
+	runs    []run       // that are not yet being settled
+	batch   []*delivery // the messages of runs
+	started time.Time   // of the handler's current call, or of the next one during a pause
+	stuck   bool        // the handler has outlasted both its time limit and a lease
 }
 
 func newJob(runs []run, cancel context.CancelCauseFunc) *job {
@@ -42,7 +43,7 @@ func (j *job) first() *delivery { return j.batch[0] }
 
 // runLocked returns the longest run that begins with head. It shares its memory with the group.
 func (w *Worker) runLocked(head *delivery) run {
-	if w.opts.Handler != nil || head.group == nil {
+	if head.group == nil {
 		return run{head}
 	}
 
@@ -56,34 +57,39 @@ func (w *Worker) runLocked(head *delivery) run {
 
 // process runs the handler of j and settles its messages.
 func (w *Worker) process(ctx, handling context.Context, j *job) {
-	// These calls are deferred so that they also run after runtime.Goexit.
-	defer w.finished()
-	defer w.settleRuns(ctx, j)
-	defer w.returned(ctx, j)
-
-	switch {
-	case j.postponed:
+	if j.postponed {
 		j.first().outcome = w.postpone(handling, j.first())
-	case w.opts.BulkHandler != nil:
-		w.handleBulk(handling, j)
-	case w.opts.BatchHandler != nil:
-		w.call(handling, j.batch, w.callBatch)
-	default:
-		w.call(handling, j.batch, w.callSingle)
+	} else {
+		w.handle(handling, j, j.batch)
+	}
+	if len(j.waiting()) > 0 {
+		w.waitOut(ctx, handling, j)
+	}
+
+	w.returned(ctx, j)
+	w.startSettling(ctx, j, j.runs)
+	j.settling.Wait()
+	w.finished()
+}
+
+// startSettling settles runs of j independently of each other.
+func (w *Worker) startSettling(ctx context.Context, j *job, runs []run) {
+	for _, r := range runs {
+		j.settling.Go(func() {
+			w.settle(ctx, r)
+			w.settled(ctx, r)
+		})
 	}
 }
 
-// settleRuns settles the runs of j independently of each other.
-func (w *Worker) settleRuns(ctx context.Context, j *job) {
-	settle := func(r run) {
-		w.settle(ctx, r)
-		w.settled(ctx, r)
-	}
+// restartTimeLimit prepares j for another call of the handler, after pause. It fails if ctx, the context of j, has ended.
+func (w *Worker) restartTimeLimit(ctx context.Context, j *job, pause time.Duration) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 
-	var others sync.WaitGroup
-	for _, r := range j.runs[1:] {
-		others.Go(func() { settle(r) })
+	if ctx.Err() != nil {
+		return false
 	}
-	settle(j.runs[0])
-	others.Wait()
+	j.started = time.Now().Add(pause)
+	return true
 }

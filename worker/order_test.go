@@ -100,7 +100,7 @@ func TestOrderUnderRetries(t *testing.T) {
 				handler := func(ctx context.Context, m worker.Message) worker.Outcome {
 					check.enter(m)
 					mu.Lock()
-					luck, took := random.IntN(10), time.Duration(random.IntN(1000))*time.Millisecond
+					luck, took := random.IntN(11), time.Duration(random.IntN(1000))*time.Millisecond
 					mu.Unlock()
 					history.Notef("message %s of group %s, receive %d, takes %v with outcome %d", m.Body, m.GroupID, m.ReceiveCount, took, luck)
 					if err := pass(ctx, took); err != nil {
@@ -116,6 +116,8 @@ func TestOrderUnderRetries(t *testing.T) {
 						return worker.Unfinished()
 					case 9:
 						panic("fault of a test")
+					case 10:
+						return worker.Wait(errDown)
 					}
 					return worker.Ack()
 				}

@@ -1,11 +1,15 @@
 package worker
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // Outcome tells the Worker how to settle a message. The zero value is [Unfinished].
 type Outcome struct {
-	kind  kind
-	after time.Duration // 0 except for RetryAfter
+	kind   kind
+	after  time.Duration // 0 except for RetryAfter
+	reason string        // of Wait. An error could make a comparison of outcomes panic.
 }
 
 type kind int
@@ -16,6 +20,7 @@ const (
 	kindRetry
 	kindRetryAfter
 	kindDrop
+	kindWait // is never applied to a message
 )
 
 func (k kind) String() string {
@@ -29,6 +34,8 @@ func (k kind) String() string {
 		return "retry_after"
 	case kindDrop:
 		return "drop"
+	case kindWait:
+		return "wait"
 	}
 	return "unfinished"
 }
@@ -46,6 +53,18 @@ func (o Outcome) deletes() bool { return o.kind == kindAck || o.kind == kindDrop
 
 // Ack deletes the message.
 func Ack() Outcome { return Outcome{kind: kindAck} }
+
+// Wait says that the handler cannot work now, for example because its database is down. The Worker
+// logs reason, keeps the message and its lease, and calls the handler with it again after a pause
+// that grows from 0.1 to 10 seconds. That uses up no attempt, and keeps the order of a FIFO group.
+//
+// The waiting message occupies one of the Options.Concurrency handlers, so use [RetryAfter] for a
+// failure that affects only some messages. That includes a message that always exceeds
+// Options.HandlerTimeout: Wait also applies after that limit, because a dependency can hang.
+//
+// The wait ends at shutdown, and when a lease is lost, at the latest 12 hours after the receive.
+// The message then returns to the queue, and its receive has counted as an attempt.
+func Wait(reason error) Outcome { return Outcome{kind: kindWait, reason: fmt.Sprint(reason)} }
 
 // Retry makes the message visible immediately, by setting its visibility timeout to 0.
 func Retry() Outcome { return Outcome{kind: kindRetry} }

@@ -2,6 +2,7 @@ package libraries
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -17,7 +18,11 @@ import (
 
 var bulkSeeds = flag.Uint64("bulk.seeds", 2, "the number of seeds in TestBulkHandler")
 
-const bulkTimeout = 2 * time.Second
+const (
+	bulkTimeout = 2 * time.Second
+	// waitHit counts the messages for which the handler has returned Wait.
+	waitHit = "wait"
+)
 
 // mishap is what a message does to a call of a BulkHandler.
 type mishap string
@@ -48,9 +53,11 @@ type sink struct {
 	mu       sync.Mutex
 	failures map[int]int
 	highest  map[int]int // receive count
+	downFor  int         // Unless it is 0, the sink's database is down for each message whose index is a multiple of it.
 }
 
-// Each seed chooses the flaws, the workers' options, and when the workers restart and the faults hit.
+// Each seed chooses the flaws, the workers' options, when the workers restart and the faults hit, and the
+// outages of the handler's database.
 func TestBulkHandler(t *testing.T) {
 	testsize.Slow(t)
 	for seed := range *bulkSeeds {
@@ -83,6 +90,7 @@ func runBulkJob(t *testing.T, s scenario, seed uint64) {
 		}
 		sink.flaws[index] = f
 	}
+	s.requiredHits = append(s.requiredHits, waitHit)
 	for _, m := range mishaps {
 		s.requiredHits = append(s.requiredHits, string(m))
 	}
@@ -118,9 +126,13 @@ func runBulkJob(t *testing.T, s scenario, seed uint64) {
 		for round := range 3 {
 			j.awaitHandled(1 + round*s.messages/3)
 			testcheck.Sleep(time.Duration(random.IntN(500)) * time.Millisecond)
+			sink.setDownFor(1 + round)
 			if s.outages && round == 1 {
 				j.killServer()
 			}
+			testcheck.Sleep(time.Duration(35+random.IntN(60)) * time.Second)
+			sink.setDownFor(0)
+			testcheck.Sleep(15 * time.Second) // A restart would cost the waiting messages an attempt.
 			j.restartWorkers()
 		}
 
@@ -131,6 +143,16 @@ func runBulkJob(t *testing.T, s scenario, seed uint64) {
 			j.t.Errorf("the dead letters are %v, want %v", got, poison)
 		}
 	})
+}
+
+func (s *sink) setDownFor(divisor int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.downFor = divisor
+}
+
+func (s *sink) isDownFor(m worker.Message) bool {
+	return s.downFor > 0 && indexOf(m.Body)%s.downFor == 0
 }
 
 func (s *sink) handle(ctx context.Context, batch []worker.Message) []worker.Outcome {
@@ -156,7 +178,7 @@ func (s *sink) apply(batch []worker.Message) (outcomes []worker.Outcome, ruin mi
 
 	outcomes = slices.Repeat([]worker.Outcome{worker.Ack()}, len(batch))
 	for _, m := range batch {
-		if ruin := s.mishapOf(m); slices.Contains([]mishap{panics, timesOut, miscounts}, ruin) {
+		if ruin := s.mishapOf(m); slices.Contains([]mishap{panics, timesOut, miscounts}, ruin) && !s.isDownFor(m) {
 			if len(batch) == 1 {
 				s.noteAttempt(m)
 			}
@@ -169,6 +191,12 @@ func (s *sink) apply(batch []worker.Message) (outcomes []worker.Outcome, ruin mi
 	for i, m := range batch {
 		if stoppedGroups[m.GroupID] {
 			continue // The Worker must ignore this Ack.
+		}
+		if s.isDownFor(m) {
+			outcomes[i] = worker.Wait(errors.New("the database is down"))
+			stoppedGroups[m.GroupID] = s.job.client.record.fifo
+			s.job.client.hits.Add(waitHit, 1)
+			continue
 		}
 		if o, ok := failed[s.mishapOf(m)]; ok {
 			outcomes[i] = o

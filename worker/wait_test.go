@@ -1,0 +1,258 @@
+package worker_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/worker"
+)
+
+var errDown = errors.New("the database is down")
+
+// database is the dependency of a handler. It is down until a test sets up.
+type database struct {
+	up    atomic.Bool
+	calls atomic.Int64
+	bulkCalls
+}
+
+// store records batch in bulkCalls, or returns Wait.
+func (db *database) store(ctx context.Context, batch []worker.Message) worker.Outcome {
+	db.calls.Add(1)
+	if !db.up.Load() {
+		return worker.Wait(errDown)
+	}
+	return db.taking(0)(ctx, batch)[0]
+}
+
+// handlerKinds give options each kind of handler, with one outcome for the whole call.
+var handlerKinds = map[string]func(*worker.Options, func(context.Context, []worker.Message) worker.Outcome){
+	"Handler": func(o *worker.Options, handle func(context.Context, []worker.Message) worker.Outcome) {
+		o.Handler = func(ctx context.Context, m worker.Message) worker.Outcome { return handle(ctx, []worker.Message{m}) }
+	},
+	"BatchHandler": func(o *worker.Options, handle func(context.Context, []worker.Message) worker.Outcome) {
+		o.BatchHandler = func(ctx context.Context, batch []worker.Message) (int, worker.Outcome) {
+			if outcome := handle(ctx, batch); outcome != worker.Ack() {
+				return 0, outcome
+			}
+			return len(batch), worker.Ack()
+		}
+	},
+	"BulkHandler": func(o *worker.Options, handle func(context.Context, []worker.Message) worker.Outcome) {
+		o.BulkSize = 20
+		o.BulkHandler = func(ctx context.Context, batch []worker.Message) []worker.Outcome {
+			return all(batch, handle(ctx, batch))
+		}
+	},
+}
+
+// forEachHandlerAndQueue gives test the options of a Worker for a new queue, whose handler stores in db.
+func forEachHandlerAndQueue(t *testing.T, test func(t *testing.T, s *stack, o worker.Options, db *database)) {
+	t.Helper()
+	t.Parallel()
+	for kind, setHandler := range handlerKinds {
+		for _, q := range queueKinds {
+			bubbleCase(t, fmt.Sprint(kind, "/", q.name, "/", 2*q.maxReceives), func(t *testing.T, s *stack) {
+				db := new(database)
+				o := worker.Options{QueueURL: s.createLimited(q.name, 2*q.maxReceives), Concurrency: 2}
+				setHandler(&o, db.store)
+				test(t, s, o, db)
+			})
+		}
+	}
+}
+
+// The pauses are longer than the time limit, and the outage outlasts several leases.
+func TestOutageCostsNoAttempt(t *testing.T) {
+	forEachHandlerAndQueue(t, func(t *testing.T, s *stack, o worker.Options, db *database) {
+		const messages, groups = 120, 60
+		s.sendInTurns(o.QueueURL, messages, groups)
+		o.HandlerTimeout = time.Second
+		r := s.run(o)
+		testcheck.Sleep(10 * time.Second)
+		visible, inFlight := s.counts(o.QueueURL)
+		testcheck.Sleep(90 * time.Second)
+
+		s.expect(o.QueueURL, visible, inFlight)
+		if held, _ := strconv.Atoi(inFlight); held > 50 {
+			t.Errorf("the Worker holds %d messages, want at most two batches and a response", held)
+		}
+		if calls := db.calls.Load(); calls < 2*15 || calls > 2*28 {
+			t.Errorf("%d calls in 100 seconds, want 15 to 28 for each handler", calls)
+		}
+		if logged := r.log.Count("WARN", "cannot work now", errDown.Error()); logged < 5 || logged > 11 {
+			t.Errorf("the wait was logged %d times, want every 10 to 20 seconds", logged)
+		}
+		r.expectMetric("waiting_handlers", 2)
+
+		db.up.Store(true)
+		testcheck.Sleep(20 * time.Second)
+
+		s.expect(o.QueueURL, "0", "0")
+		r.expectMetric("waiting_handlers", 0)
+		r.expectMetric("messages_total", messages)
+		for g := range groups {
+			got := strings.Fields(db.deliveriesOf(fmt.Sprint("g", g)))
+			if !strings.HasSuffix(o.QueueURL, ".fifo") {
+				slices.Sort(got)
+			}
+			if !slices.Equal(got, []string{"01", "11"}) {
+				t.Errorf("group %d has the deliveries %q, want both messages on their first receive", g, got)
+			}
+		}
+	})
+}
+
+// The long polls are young, so they would get any message that returns before they end.
+func TestStopEndsAWaitAndCostsOneReceive(t *testing.T) {
+	forEachHandlerAndQueue(t, func(t *testing.T, s *stack, o worker.Options, db *database) {
+		r := s.run(o)
+		s.sendTo(o.QueueURL, "a")
+		testcheck.Sleep(time.Minute)
+		s.sendTo(o.QueueURL, "b")
+		testcheck.Sleep(100 * time.Millisecond)
+
+		stopped := time.Now()
+		testcheck.Must(t, r.end())
+		if took := time.Since(stopped); took > time.Second {
+			t.Errorf("the stop took %s, want at most the second of a young poll", took)
+		}
+		s.expect(o.QueueURL, "2", "0")
+		r.expectMetric("given_back_total", 2)
+		r.expectMetric("waiting_handlers", 0)
+
+		db.up.Store(true)
+		s.run(o)
+		testcheck.Sleep(5 * time.Second)
+		if got := db.messages(); len(got) != 2 || got[0].ReceiveCount != 2 || got[1].ReceiveCount != 2 {
+			t.Errorf("stored %+v, want both messages on their second receive", got)
+		}
+	})
+}
+
+func TestWaitEndsWithTheTwelveHoursOfALease(t *testing.T) {
+	stubCase(t, "Handler", func(t *testing.T, s *stack, c *stub) {
+		c.deliver(1, "a")
+		db := new(database)
+		o := worker.Options{Client: c, QueueURL: stubURL, Visibility: 10 * time.Hour}
+		handlerKinds["Handler"](&o, db.store)
+		r := s.run(o)
+
+		testcheck.Sleep(12*time.Hour - time.Second)
+		r.expectMetric("waiting_handlers", 1)
+		testcheck.Sleep(2 * time.Second)
+		r.expectMetric("waiting_handlers", 0)
+		r.expectMetric("leases_lost_total", 1)
+		c.expectChanges("25200 at 5h0m0s")
+	})
+}
+
+// A database that does not answer makes every call time out.
+func TestWaitAppliesAfterTheTimeLimit(t *testing.T) {
+	t.Parallel()
+	for kind, setHandler := range handlerKinds {
+		bubbleCase(t, kind, func(t *testing.T, s *stack) {
+			url := s.createLimited("q", 2)
+			s.sendJobs(url, 3)
+			db := new(database)
+			o := worker.Options{QueueURL: url, HandlerTimeout: 20 * time.Second}
+			setHandler(&o, func(ctx context.Context, batch []worker.Message) worker.Outcome {
+				if db.up.Load() {
+					return db.store(ctx, batch)
+				}
+				<-ctx.Done()
+				return worker.Wait(ctx.Err())
+			})
+
+			r := s.run(o)
+			testcheck.Sleep(3 * time.Minute)
+			db.up.Store(true)
+			testcheck.Sleep(time.Minute)
+
+			if got := strings.Fields(db.deliveriesOf("")); !slices.Equal(slices.Sorted(slices.Values(got)), []string{"01", "11", "21"}) {
+				t.Errorf("stored %q, want all three on their first receive", got)
+			}
+			r.expectMetric("leases_lost_total", 0)
+		})
+	}
+}
+
+func TestBatchHandlerContinuesWhereItWaited(t *testing.T) {
+	bubble(t, func(t *testing.T, s *stack) {
+		url := s.fourInAGroup()
+		var calls bulkCalls
+		record := calls.taking(0)
+
+		s.run(worker.Options{QueueURL: url, BatchHandler: func(ctx context.Context, batch []worker.Message) (int, worker.Outcome) {
+			record(ctx, batch)
+			return 1, worker.Wait(nil)
+		}})
+		testcheck.Sleep(5 * time.Second)
+
+		if got, want := calls.deliveriesOf("g"), "a1 b1 c1 d1 b1 c1 d1 c1 d1 d1"; got != want {
+			t.Errorf("handled %q, want %q", got, want)
+		}
+		s.expect(url, "0", "0")
+	})
+}
+
+func TestWaitHoldsUpOnlyItsOwnGroupOfABulk(t *testing.T) {
+	bubble(t, func(t *testing.T, s *stack) {
+		url := s.fourInAGroup()
+		s.sendGroup(url, "other", "x")
+		var calls bulkCalls
+		r := s.run(worker.Options{QueueURL: url, BulkHandler: calls.of(func(_ context.Context, batch []worker.Message) []worker.Outcome {
+			outcomes := all(batch, worker.Ack())
+			if at := slices.IndexFunc(batch, func(m worker.Message) bool { return m.Body == "b" }); at >= 0 {
+				outcomes[at] = worker.Wait(errDown)
+			}
+			return outcomes
+		})})
+		testcheck.Sleep(5 * time.Second)
+		s.sendGroup(url, "other", "y")
+		testcheck.Sleep(5 * time.Second)
+
+		if got := calls.deliveriesOf("other"); got != "x1 y1" {
+			t.Errorf("handled %q of the other group, want each message once", got)
+		}
+		if got := calls.deliveriesOf("g"); !strings.HasPrefix(got, "a1 b1 c1 d1 b1 c1 d1 b1") {
+			t.Errorf("handled %q, want the group again from b on", got)
+		}
+		s.expect(url, "0", "4")
+
+		testcheck.Must(t, r.end())
+		if left := strings.Join(s.drain(url), ""); left != "bcd" {
+			t.Errorf("the queue has %q, want bcd", left)
+		}
+	})
+}
+
+func TestPausesOfHandlersDiffer(t *testing.T) {
+	stubCase(t, "ten handlers", func(t *testing.T, s *stack, c *stub) {
+		c.deliver(1, strings.Split("abcdefghij", "")...)
+		var mu sync.Mutex
+		callsAt := map[time.Duration]int{}
+		s.run(worker.Options{Client: c, QueueURL: stubURL, Handler: func(context.Context, worker.Message) worker.Outcome {
+			mu.Lock()
+			defer mu.Unlock()
+			callsAt[time.Since(c.begin)]++
+			return worker.Wait(errDown)
+		}})
+		testcheck.Sleep(100 * time.Millisecond)
+
+		mu.Lock()
+		defer mu.Unlock()
+		if callsAt[0] != 10 || len(callsAt) < 9 {
+			t.Errorf("the calls by time are %v, want ten at once, and ten at different times", callsAt)
+		}
+	})
+}
