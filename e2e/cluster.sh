@@ -39,7 +39,7 @@ end_to_end=(
 	TestQueues TestMessages TestFIFO TestQueuesSurviveRestart TestPurge TestTags TestWaiting TestParallelReceivers
 	TestParallelGroups TestMoveTasks TestDeadLetterSources TestBadParameters TestBadHandles TestBadBatches
 	TestStateSurvives TestStopEndsPolls TestListQueues TestTypedErrors TestShardedCommits TestOrderAcrossSplit
-	TestCommitsAcrossSplit TestChangefeedDelivers
+	TestCommitsAcrossSplit TestReaderPausesSlowPartition TestChangefeedDelivers
 )
 
 # record PASS|FAIL|SKIP NAME [NOTE] adds the result of a stage.

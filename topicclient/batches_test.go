@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -150,6 +151,16 @@ func TestLargeBatchesCommitExactlyWhatIsFinished(t *testing.T) {
 	})
 }
 
+func TestExistingConsumerIgnoresALaterStartInTheSameSecond(t *testing.T) {
+	t.Parallel()
+	runEvents(t, topicd.Options{}, 1, func(_ *testing.T, e events) {
+		e.close(e.open(topicclient.ReaderOptions{StartAt: time.Now()}))
+		e.write(0, "a")
+		testcheck.Elapse(100 * time.Millisecond)
+		e.wantUnread(topicclient.ReaderOptions{StartAt: time.Now()}, "a")
+	})
+}
+
 func TestReaderUsesTheDecodersOfItsOptions(t *testing.T) {
 	t.Parallel()
 	runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
@@ -196,10 +207,23 @@ func TestReadingEndsWithItsCause(t *testing.T) {
 		wantEnd(r, topicclient.BatchOptions{MaxWait: -1}, "must not be negative")
 		e.close(r)
 		wantEnd(r, topicclient.BatchOptions{}, "the reader is closed")
+		if err := r.Consume(t.Context(), topicclient.ConsumeOptions{Handler: slowHandler(nil, 0)}); !errors.Is(err, topicclient.ErrClosed) {
+			t.Errorf("got %v, want ErrClosed", err)
+		}
 
 		e.Control.Fail("StreamRead", 2, Ydb.StatusIds_BAD_REQUEST) // A node does not know the consumer yet.
 		e.write(0, "a")
-		e.wantUnread(topicclient.ReaderOptions{}, "a")
+		logger, log := newLogger()
+		e.wantUnread(topicclient.ReaderOptions{Logger: logger}, "a")
+		if log.String() != "" {
+			t.Errorf("got the log %s", log)
+		}
+
+		db := e.connect(func(conn net.Conn) (net.Conn, error) { return conn, nil })
+		r = e.open(topicclient.ReaderOptions{Driver: db})
+		testcheck.Elapse(time.Second)
+		testcheck.Must(t, db.Close(t.Context()))
+		wantEnd(r, topicclient.BatchOptions{}, topicclient.ErrDriverClosed.Error())
 
 		r = e.open(topicclient.ReaderOptions{})
 		testcheck.Elapse(time.Second)

@@ -3,7 +3,6 @@ package topicclient_test
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/retry"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicclient"
 	"sqsgate/topicd"
@@ -97,8 +97,8 @@ func TestFailingHandlerHoldsUpOnlyItsPartition(t *testing.T) {
 	t.Parallel()
 	inReaderProfiles(t, 2, func(t *testing.T, e events) {
 		const buffer, count, size = 200_000, 200, 10_000
-		var log testcheck.Log
-		r := e.open(topicclient.ReaderOptions{BufferBytes: buffer, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		logger, log := newLogger()
+		r := e.open(topicclient.ReaderOptions{BufferBytes: buffer, Logger: logger})
 		var done tally
 		var mended atomic.Bool
 		e.consume(r, topicclient.ConsumeOptions{Handler: func(_ context.Context, batch []topicclient.Received) error {
@@ -223,6 +223,92 @@ func TestConsumeStopsAtAnUndecodableMessageUnlessItIsSkipped(t *testing.T) {
 		}
 		testcheck.Must(t, r.Consume(e.within(time.Minute), opts))
 		done.wantEachOnce(t, 3)
+	})
+}
+
+func TestRunningHandlersGetThirtySecondsAtAStop(t *testing.T) {
+	t.Parallel()
+	runEvents(t, topicd.Options{}, 2, func(t *testing.T, e events) {
+		e.write(0, "25s", "1s")
+		e.write(1, "1h")
+		r := e.open(topicclient.ReaderOptions{})
+		began := time.Now()
+		testcheck.Must(t, r.Consume(e.within(time.Second), topicclient.ConsumeOptions{
+			Batch:       topicclient.BatchOptions{MaxMessages: 1},
+			Concurrency: 2,
+			Handler: func(ctx context.Context, batch []topicclient.Received) error {
+				work, _ := time.ParseDuration(string(batch[0].Body))
+				retry.Wait(ctx, work, nil)
+				return ctx.Err()
+			},
+		}))
+		if took := time.Since(began); took != 31*time.Second || r.Stats().Handled != 1 || r.Stats().Failures != 0 {
+			t.Errorf("Consume returned after %v with the statistics %+v, want 31s and one handled message", took, r.Stats())
+		}
+		e.close(r)
+
+		var done tally
+		e.consume(e.open(topicclient.ReaderOptions{}), topicclient.ConsumeOptions{Handler: slowHandler(&done, 0)})
+		testcheck.Elapse(time.Second)
+		if got := slices.Sorted(slices.Values(bodiesOf(done.all()))); !slices.Equal(got, []string{"1h", "1s"}) {
+			t.Errorf("the next reader got %q, want the unfinished messages", got)
+		}
+	})
+}
+
+// The empty partitions 1 and 2 count as committed, so YDB gives their children to any reader once partition 0 is received.
+func TestSecondReaderWaitsForAnAncestorOfTheFirst(t *testing.T) {
+	t.Parallel()
+	inReaderProfiles(t, 1, func(t *testing.T, e events) {
+		e.write(0, "old")
+		for partition := range int64(3) {
+			e.split(partition)
+		}
+		for partition := range int64(4) {
+			e.write(3+partition, "new")
+		}
+		var done tally
+		for _, work := range []time.Duration{time.Minute, 0} {
+			e.consume(e.open(topicclient.ReaderOptions{}), topicclient.ConsumeOptions{Handler: slowHandler(&done, work)})
+			testcheck.Elapse(time.Second)
+		}
+		testcheck.Elapse(3 * time.Minute)
+		done.wantBodies(t, "old new new new new")
+	})
+}
+
+func TestExpiredAncestorsDoNotBlock(t *testing.T) {
+	t.Parallel()
+	inReaderProfiles(t, 1, func(t *testing.T, e events) {
+		e.close(e.open(topicclient.ReaderOptions{}))
+		e.write(0, "expired")
+		e.split(0)
+		e.write(1, "expired")
+		e.split(1)
+		testcheck.Must(t, e.Control.Expire(eventsTopic))
+		e.write(3, "a")
+		logger, log := newLogger()
+		e.wantUnread(topicclient.ReaderOptions{Logger: logger}, "a")
+		e.wantUnread(topicclient.ReaderOptions{})
+		if log.String() != "" {
+			t.Errorf("got the log %s", log)
+		}
+	})
+}
+
+// The server counts the parent as finished, although the reader still has its messages.
+func TestChildWaitsForExpiredMessagesInTheBuffer(t *testing.T) {
+	t.Parallel()
+	inReaderProfiles(t, 1, func(t *testing.T, e events) {
+		e.write(0, "a", "b", "c")
+		var done tally
+		e.consume(e.open(topicclient.ReaderOptions{}), topicclient.ConsumeOptions{Handler: slowHandler(&done, time.Minute), Batch: topicclient.BatchOptions{MaxMessages: 1}})
+		e.split(0)
+		testcheck.Elapse(time.Second)
+		testcheck.Must(t, e.Control.Expire(eventsTopic))
+		e.write(1, "d")
+		testcheck.Elapse(5 * time.Minute)
+		done.wantBodies(t, "a b c d")
 	})
 }
 

@@ -6,7 +6,7 @@
 //	if err != nil {
 //		return err
 //	}
-//	defer w.Close(ctx)
+//	defer w.Close(context.WithoutCancel(ctx))
 //	return w.Write(ctx, topicclient.Message{
 //		Body:       []byte(`{"status":"paid"}`),
 //		GroupID:    "customer-17",

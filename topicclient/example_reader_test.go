@@ -81,7 +81,7 @@ func ExampleOpenReader_startAt() {
 		Driver: db, Topic: "orders.fifo", Consumer: "audit", AddConsumer: true, StartAt: time.Now().Add(-time.Hour),
 	})
 	check(err)
-	defer func() { check(r.Close(ctx)) }()
+	defer func() { check(r.Close(context.WithoutCancel(ctx))) }()
 	for m, err := range r.Messages(ctx) {
 		check(err)
 		fmt.Printf("%s %s\n", m.GroupID, m.Body)
@@ -101,6 +101,6 @@ func exampleOrders(events ...string) (db *ydb.Driver, done func()) {
 	for _, event := range events {
 		check(w.Write(ctx, topicclient.Message{Body: []byte(event), GroupID: "customer-17"}))
 	}
-	check(w.Close(ctx))
+	check(w.Close(context.WithoutCancel(ctx)))
 	return db, done
 }

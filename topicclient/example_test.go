@@ -21,7 +21,7 @@ func Example() {
 
 	w, err := topicclient.OpenWriter(ctx, topicclient.WriterOptions{Driver: db, Topic: "orders.fifo", Compression: topicclient.Zstd})
 	check(err)
-	defer func() { check(w.Close(ctx)) }()
+	defer func() { check(w.Close(context.WithoutCancel(ctx))) }()
 	check(w.Write(ctx, topicclient.Message{
 		Body:       []byte(`{"status":"paid"}`),
 		GroupID:    "customer-17",
@@ -30,7 +30,7 @@ func Example() {
 
 	reader, err := topicclient.OpenReader(ctx, topicclient.ReaderOptions{Driver: db, Topic: "orders.fifo", Consumer: "analytics", AddConsumer: true})
 	check(err)
-	defer func() { check(reader.Close(ctx)) }()
+	defer func() { check(reader.Close(context.WithoutCancel(ctx))) }()
 	for m, err := range reader.Messages(ctx) {
 		check(err)
 		fmt.Printf("%s %s %s\n", m.GroupID, m.Attributes["tenant"], m.Body)
@@ -49,7 +49,7 @@ func ExampleWriter_WriteAsync() {
 
 	w, err := topicclient.OpenWriter(ctx, topicclient.WriterOptions{Driver: db, Topic: "orders.fifo"})
 	check(err)
-	defer func() { check(w.Close(ctx)) }()
+	defer func() { check(w.Close(context.WithoutCancel(ctx))) }()
 	for _, status := range []string{"paid", "shipped"} {
 		m := topicclient.Message{Body: []byte(status), GroupID: "customer-17"}
 		check(w.WriteAsync(ctx, m, func(err error) { fmt.Println(status, err) }))
@@ -73,7 +73,7 @@ func exampleTopic(topic string) (db *ydb.Driver, done func()) {
 	check(err)
 	check(db.Topic().Create(ctx, topic))
 	return db, func() {
-		check(db.Close(ctx))
+		check(db.Close(context.WithoutCancel(ctx)))
 		check(server.Close())
 	}
 }

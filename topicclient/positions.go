@@ -36,34 +36,24 @@ type Positions struct {
 }
 
 // startPosition returns the position of a new assignment. d has the consumer's offsets.
-func (r *Reader) startPosition(ctx context.Context, d *topicapi.Description, partition, committed, end int64) (int64, error) {
+func (r *Reader) startPosition(ctx context.Context, d *topicapi.Description, partition, end int64) (position int64, err error) {
 	// An ancestor's own Reader would notice too, but perhaps only after this partition has overtaken its messages.
-	for _, id := range ancestorsOf(d, partition) {
-		if _, err := r.checkedPosition(ctx, d.Partition(id), d.Partition(id).Committed); err != nil {
-			return 0, err
+	for _, id := range append(ancestorsOf(d, partition), partition) {
+		if position, err = r.positions.Load(ctx, id); err != nil {
+			return 0, fmt.Errorf("loading the position of partition %d: %w", id, err)
+		}
+		if p := d.Partition(id); max(position, p.Start) < p.Committed {
+			return 0, r.behindError(id, position, p.Committed)
 		}
 	}
 
 	p := d.Partition(partition)
-	position, err := r.checkedPosition(ctx, p, committed)
-	if err == nil && position > max(end, p.End) {
+	if position > max(end, p.End) {
 		return 0, fmt.Errorf("%w: partition %d has the position %d, but ends at %d; if the topic was recreated, delete the stored positions",
-			ErrPosition, partition, position, end)
+			ErrPosition, partition, position, p.End)
 	}
-	if err == nil && position > 0 && position < p.Start && p.Active {
+	if position > 0 && position < p.Start {
 		r.warn("messages after the stored position have expired", slog.Int64("partition", partition), slog.Int64("position", position), slog.Int64("start", p.Start))
-	}
-	return position, err
-}
-
-// checkedPosition loads a position, and fails if the partition has messages between it and the commit.
-func (r *Reader) checkedPosition(ctx context.Context, p *topicapi.Partition, committed int64) (int64, error) {
-	position, err := r.positions.Load(ctx, p.ID)
-	if err != nil {
-		return 0, fmt.Errorf("loading the position of partition %d: %w", p.ID, err)
-	}
-	if max(position, p.Start) < committed {
-		return 0, r.behindError(p.ID, position, committed)
 	}
 	return position, nil
 }

@@ -25,19 +25,19 @@ type start struct {
 	position int64
 }
 
-// prepare finds out when and where a new assignment may start. committed and end are its offsets at the assignment.
+// prepare finds out when and where a new assignment may start. end is where the partition ended then.
 //
 // The server can assign a partition before its ancestors are committed, even to another Reader than theirs. Waiting for
 // them keeps each group in order. It also delays the first commit, for which some versions of YDB would end the session.
-func (s *session) prepare(a *assignment, committed, end int64) {
+func (s *session) prepare(a *assignment, end int64) {
 	loop := retry.Loop{Log: s.log, Message: "cannot start a partition"}
 	for {
-		found, err := s.findStart(a.ctx, a.partition, committed, end)
+		found, err := s.findStart(a.ctx, a.partition, end)
 		switch {
 		case err == nil:
 			s.inbox.update(func() {
 				a.start = found
-				a.finished = max(committed, found.position)
+				a.finished = max(a.committed, found.position)
 				a.received = a.finished
 				a.prepared = true
 			})
@@ -53,7 +53,7 @@ func (s *session) prepare(a *assignment, committed, end int64) {
 }
 
 // findStart waits until the ancestors of a partition are committed to their ends.
-func (s *session) findStart(ctx context.Context, partition, committed, end int64) (start, error) {
+func (s *session) findStart(ctx context.Context, partition, end int64) (start, error) {
 	d, err := s.await(ctx, s.graph, func(d *topicapi.Description) bool { return d.Partition(partition) != nil })
 	if err != nil {
 		return start{}, err
@@ -67,7 +67,7 @@ func (s *session) findStart(ctx context.Context, partition, committed, end int64
 		return d.Partition(partition) != nil && !slices.ContainsFunc(found.ancestors, func(id int64) bool { return unfinished(d.Partition(id)) })
 	})
 	if err == nil && s.positions.Load != nil {
-		found.position, err = s.startPosition(ctx, d, partition, committed, end)
+		found.position, err = s.startPosition(ctx, d, partition, end)
 	}
 	return found, err
 }

@@ -4,16 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"github.com/ydb-platform/ydb-go-sdk/v3"
 	"github.com/ydb-platform/ydb-go-sdk/v3/balancers"
 	"github.com/ydb-platform/ydb-go-sdk/v3/config"
@@ -185,6 +188,28 @@ func (e events) consume(r *topicclient.Reader, opts topicclient.ConsumeOptions) 
 	return stop
 }
 
+// downloads counts the bytes of the bodies that the server sends from now on.
+func (e events) downloads() *atomic.Int64 {
+	var sent atomic.Int64
+	e.t.Cleanup(e.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+		response, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
+		for _, data := range response.GetReadResponse().GetPartitionData() {
+			for _, batch := range data.GetBatches() {
+				for _, m := range batch.GetMessageData() {
+					sent.Add(int64(len(m.GetData())))
+				}
+			}
+		}
+		return topicd.Fault{}
+	}))
+	return &sent
+}
+
+func newLogger() (*slog.Logger, *testcheck.Log) {
+	log := new(testcheck.Log)
+	return slog.New(slog.NewTextHandler(log, nil)), log
+}
+
 func bodiesOf(batch []topicclient.Received) (bodies []string) {
 	for _, m := range batch {
 		bodies = append(bodies, string(m.Body))
@@ -208,6 +233,13 @@ func (c *tally) all() []topicclient.Received {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.messages)
+}
+
+func (c *tally) wantBodies(t *testing.T, want string) {
+	t.Helper()
+	if got := strings.Join(bodiesOf(c.all()), " "); got != want {
+		t.Errorf("the finished messages are %q, want %q", got, want)
+	}
 }
 
 // wantEachOnce checks that every partition's offsets were finished once each, in order.

@@ -154,7 +154,7 @@ func (s *session) noteResponse(ctx context.Context, response *fromServer) {
 		a.ctx, a.cancel = context.WithCancel(ctx)
 		s.byID[a.id] = a
 		s.inbox.assigned = append(s.inbox.assigned, a)
-		s.goroutines.Go(func() { s.prepare(a, start.GetCommittedOffset(), start.GetPartitionOffsets().GetEnd()) })
+		s.goroutines.Go(func() { s.prepare(a, start.GetPartitionOffsets().GetEnd()) })
 	}
 
 	if stop := response.GetStopPartitionSessionRequest(); stop != nil {

@@ -1,0 +1,139 @@
+package topicclient_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"sqsgate/internal/testing/testcheck"
+	topicapi "sqsgate/internal/ydb"
+	"sqsgate/topicclient"
+	"sqsgate/topicclient/metrics"
+	"sqsgate/topicd"
+)
+
+var errConstraint = fmt.Errorf("%w: a row violates a constraint", topicclient.ErrBadMessage)
+
+// rejectBad rejects each batch with the body "bad", and clears the batch as an application may.
+func rejectBad(done *tally, calls *atomic.Int64) func(context.Context, []topicclient.Received) error {
+	return func(_ context.Context, batch []topicclient.Received) error {
+		defer clear(batch)
+		calls.Add(1)
+		if slices.Contains(bodiesOf(batch), "bad") {
+			return errConstraint
+		}
+		done.add(batch...)
+		return nil
+	}
+}
+
+func TestBadMessagesAreFoundAndSkipped(t *testing.T) {
+	t.Parallel()
+	const count = 100
+	all := make([]int, count)
+	for i := range all {
+		all[i] = i
+	}
+	for name, c := range map[string]struct {
+		bad      []int
+		maxCalls int64
+	}{
+		"first": {[]int{0}, 15}, "last": {[]int{99}, 10}, "several": {[]int{41, 42, 77}, 36}, "all": {all, 210},
+	} {
+		runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
+			bodies := slices.Repeat([]string{"good"}, count)
+			for _, i := range c.bad {
+				bodies[i] = "bad"
+			}
+			e.write(0, bodies...)
+			var done tally
+			var calls atomic.Int64
+			r := e.open(topicclient.ReaderOptions{})
+			stop := e.consume(r, topicclient.ConsumeOptions{Handler: rejectBad(&done, &calls), BadMessage: func(_ context.Context, m topicclient.Received, err error) error {
+				if string(m.Body) != "bad" || !errors.Is(err, errConstraint) {
+					t.Errorf("%s: BadMessage got %q with %v", name, m.Body, err)
+				}
+				done.add(m)
+				return nil
+			}})
+			testcheck.Elapse(50 * time.Millisecond) // There are no pauses.
+			done.wantEachOnce(t, count)
+			if s := r.Stats(); s.Skipped != int64(len(c.bad)) || s.Handled+s.Skipped != count || s.Blocked != 0 || calls.Load() > c.maxCalls {
+				t.Errorf("%s: got %d calls, and the statistics %+v", name, calls.Load(), s)
+			}
+			stop()
+			e.close(r)
+			e.wantUnread(topicclient.ReaderOptions{})
+		})
+	}
+}
+
+func TestPartitionWaitsAtABadMessageThatIsNotSkipped(t *testing.T) {
+	t.Parallel()
+	for _, skip := range []func(context.Context, topicclient.Received, error) error{
+		nil,
+		func(context.Context, topicclient.Received, error) error { return errSinkDown },
+	} {
+		runEvents(t, topicd.Options{}, 3, func(t *testing.T, e events) {
+			e.write(0, "a")
+			e.write(1, "a", "b", "c", "d", "e", "bad", "f")
+			e.write(2, "bad")
+			logger, log := newLogger()
+			var done tally
+			var calls atomic.Int64
+			r := e.open(topicclient.ReaderOptions{Logger: logger})
+			stop := e.consume(r, topicclient.ConsumeOptions{Handler: rejectBad(&done, &calls), BadMessage: skip})
+			testcheck.Elapse(time.Minute)
+
+			done.wantEachOnce(t, 6)
+			committed, err := topicapi.Committed(t.Context(), e.Conn.Topics(), eventsTopic, "analytics", 1)
+			testcheck.Must(t, err)
+			if s := r.Stats(); committed != 5 || s.Blocked != 2 || s.BlockedPartition != 1 || s.BlockedOffset != 5 || calls.Load() > 40 {
+				t.Errorf("got the commit %d, %d calls, and the statistics %+v", committed, calls.Load(), s)
+			}
+			if got := log.Count("partition=1"); got == 0 || got != log.Count("the message is bad", "partition=1 offset=5") {
+				t.Errorf("got the log %s", log)
+			}
+			registry := prometheus.NewPedanticRegistry()
+			testcheck.Must(t, registry.Register(metrics.NewReaderCollector(r)))
+			if got := testcheck.MetricSum(t, registry, "sqsgate_topicclient_reader_blocked_partitions"); got != 2 {
+				t.Errorf("the metric is %v, want 2", got)
+			}
+
+			stop()
+			e.consume(r, topicclient.ConsumeOptions{Handler: slowHandler(&done, 0)})
+			testcheck.Elapse(time.Minute)
+			done.wantEachOnce(t, 9)
+			if s := r.Stats(); s.Blocked != 0 {
+				t.Errorf("after a repair, got the statistics %+v", s)
+			}
+		})
+	}
+}
+
+func TestOrdinaryErrorNeitherDividesNorSkips(t *testing.T) {
+	t.Parallel()
+	runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
+		e.fill(1, 8, 1)
+		r := e.open(topicclient.ReaderOptions{})
+		e.consume(r, topicclient.ConsumeOptions{
+			Handler: func(_ context.Context, batch []topicclient.Received) error {
+				if len(batch) != 8 {
+					t.Errorf("got a batch of %d messages, want 8", len(batch))
+				}
+				return errSinkDown
+			},
+			BadMessage: func(context.Context, topicclient.Received, error) error { return nil },
+		})
+		testcheck.Elapse(10 * time.Minute)
+		if s := r.Stats(); s.Failures < 20 || s.Skipped != 0 || s.Blocked != 0 {
+			t.Errorf("got the statistics %+v", s)
+		}
+	})
+}
