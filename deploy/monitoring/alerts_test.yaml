@@ -37,6 +37,51 @@ tests:
               summary: "The oldest message in orders.fifo is 40m 1s old. Check its consumers."
               runbook: docs/troubleshooting.md#daily-incidents
 
+  - name: a reader that is stuck in one partition fires after 11 minutes, until it commits there
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_reader_pending_offset{topic="/local/orders",consumer="ledger",partition="0"}', values: 0+100x30}
+      - {series: 'sqsgate_reader_pending_offset{topic="/local/orders",consumer="ledger",partition="1"}', values: 5 7x18 8+50x10}
+    alert_rule_test:
+      - {alertname: SqsgateReaderStalled, eval_time: 11m, exp_alerts: []}
+      - alertname: SqsgateReaderStalled
+        eval_time: 12m
+        exp_alerts: &stalled_ledger
+          - exp_labels: {severity: warning, topic: /local/orders, consumer: ledger}
+            exp_annotations:
+              summary: >-
+                The consumer ledger of /local/orders has committed nothing for over 10 minutes in a partition with a backlog.
+                "sqsgate readers show" lists its partitions.
+              runbook: docs/runbooks.md#a-reader-is-stuck
+      - {alertname: SqsgateReaderStalled, eval_time: 19m, exp_alerts: *stalled_ledger}
+      - {alertname: SqsgateReaderStalled, eval_time: 20m, exp_alerts: []}
+
+  - name: a stopped reader fires once and in time, although no gateway exports it for four minutes and then another does
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_reader_pending_offset{instance="a",topic="/local/orders",consumer="ledger",partition="0"}', values: 0x7 stale}
+      - {series: 'sqsgate_reader_pending_offset{instance="a",topic="/local/orders",consumer="ledger",partition="1"}', values: 9x7 stale}
+      - {series: 'sqsgate_reader_pending_offset{instance="b",topic="/local/orders",consumer="ledger",partition="0"}', values: _x12 0x20}
+      - {series: 'sqsgate_reader_pending_offset{instance="b",topic="/local/orders",consumer="ledger",partition="1"}', values: _x12 9x20}
+    alert_rule_test:
+      - {alertname: SqsgateReaderStalled, eval_time: 12m, exp_alerts: *stalled_ledger}
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="SqsgateReaderStalled"}[18m30s])
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="SqsgateReaderStalled",alertstate="firing",severity="warning",topic="/local/orders",consumer="ledger"}', value: 19}
+
+  - name: readers that commit now and then, get a rare message, or have had to wait for their turn do not fire
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_reader_pending_offset{consumer="slow",partition="0"}', values: 0x9 1x9 2x9 3x9}
+      - {series: 'sqsgate_reader_pending_offset{consumer="sparse",partition="0"}', values: 0 stale _x12 1 stale _x12 2 stale}
+      - {series: 'sqsgate_reader_pending_offset{consumer="waited",partition="0"}', values: 4x3 stale _x12 4 5+9x20}
+      - {series: 'sqsgate_reader_pending_offset{job="a",consumer="twins",partition="0"}', values: 7x5 stale}
+      - {series: 'sqsgate_reader_pending_offset{job="b",consumer="twins",partition="0"}', values: _x8 7x5 stale}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertname="SqsgateReaderStalled"}[1h])', eval_time: 39m, exp_samples: []}
+
   - name: a Topic API reader fires at a quarter of its retention until it catches up, also through a failed scrape
     interval: 1m
     input_series:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -30,7 +31,7 @@ type readers struct {
 	broker *broker.Broker
 	limit  int // of the exported consumers of all topics
 
-	uncommitted, age, retention, omitted *prometheus.Desc
+	uncommitted, age, pending, retention, omitted *prometheus.Desc
 
 	mu     sync.Mutex
 	topics map[topicKey]topicSample
@@ -50,29 +51,32 @@ type topicSample struct {
 
 type reader struct {
 	broker.TopicConsumer
-	meter    *broker.LagMeter
-	lag      broker.ConsumerLag
-	measured time.Time // of the last success
+	uncommitted int64
+	age         time.Duration
+	pending     []pendingPartition
+	measured    time.Time // of the last success
 }
 
 func newReaders(b *broker.Broker, limit int) *readers {
-	desc := func(name, help string) *prometheus.Desc {
-		return prometheus.NewDesc(name, help, []string{"topic", "consumer"}, nil)
+	desc := func(name, help string, labels ...string) *prometheus.Desc {
+		return prometheus.NewDesc(name, help, append([]string{"topic", "consumer"}, labels...), nil)
 	}
 	return &readers{
 		broker:      b,
 		limit:       limit,
 		topics:      make(map[topicKey]topicSample),
 		uncommitted: desc("sqsgate_reader_uncommitted_messages", "Stored messages that a Topic API consumer has not committed."),
-		age:         desc("sqsgate_reader_oldest_message_age_seconds", "Age of the oldest of those messages, or 0 if there is none."),
+		age:         desc("sqsgate_reader_oldest_message_age_seconds", "Age of the oldest of those messages, or 0 if there is none. It is a lower bound if YDB does not report it."),
 		retention:   desc("sqsgate_reader_retention_seconds", "Age at which the topic can remove those messages. The series is absent if no age limits them."),
+		pending: desc("sqsgate_reader_pending_offset",
+			"Committed offset in a partition whose backlog does not wait for older messages elsewhere. Of each consumer, the 10 that have been unchanged longest are exported.", "partition"),
 		omitted: prometheus.NewDesc("sqsgate_reader_omitted",
 			"Consumers that are not exported, because their topic has over 20, or all topics have over metrics.max_queues.", nil, nil),
 	}
 }
 
 func (r *readers) describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{r.uncommitted, r.age, r.retention, r.omitted} {
+	for _, d := range []*prometheus.Desc{r.uncommitted, r.age, r.pending, r.retention, r.omitted} {
 		out <- d
 	}
 }
@@ -97,11 +101,14 @@ func (r *readers) collect(out chan<- prometheus.Metric, queues []*catalog.Queue)
 			if time.Since(c.measured) >= depthMaxAge {
 				continue
 			}
-			gauge := func(d *prometheus.Desc, value float64) {
-				out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, q.Topic, c.Name)
+			gauge := func(d *prometheus.Desc, value float64, labels ...string) {
+				out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, append([]string{q.Topic, c.Name}, labels...)...)
 			}
-			gauge(r.uncommitted, float64(c.lag.Uncommitted))
-			gauge(r.age, c.lag.Age.Seconds())
+			gauge(r.uncommitted, float64(c.uncommitted))
+			gauge(r.age, c.age.Seconds())
+			for _, p := range c.pending[:min(len(c.pending), partitionsPerReader)] {
+				gauge(r.pending, float64(p.committed), strconv.FormatInt(p.id, 10))
+			}
 			if !c.Important && c.Kept > 0 {
 				gauge(r.retention, c.Kept.Seconds())
 			}
@@ -155,7 +162,7 @@ func (r *readers) refreshTopic(ctx context.Context, q *catalog.Queue) error {
 	if err == nil {
 		consumers = slices.DeleteFunc(consumers, func(c broker.TopicConsumer) bool { return !r.isReader(ctx, &c) })
 		list = r.admit(topicKeyOf(q), consumers)
-		err = measure(ctx, q, list)
+		err = r.measure(ctx, q, list)
 	}
 
 	r.mu.Lock()
@@ -175,20 +182,24 @@ func (r *readers) refreshTopic(ctx context.Context, q *catalog.Queue) error {
 }
 
 // measure updates the lag of each reader that it can measure.
-func measure(ctx context.Context, q *catalog.Queue, list []reader) error {
-	meters := make([]*broker.LagMeter, len(list))
+func (r *readers) measure(ctx context.Context, q *catalog.Queue, list []reader) error {
+	var all errgroup.Group
 	for i := range list {
-		meters[i] = list[i].meter
-	}
+		c := &list[i]
+		all.Go(func() error {
+			lag, err := r.broker.Catalog.Lag(ctx, q, c.Name)
+			if err != nil {
+				return err
+			}
 
-	lags, errs := broker.MeasureLags(ctx, q, meters)
-	for i := range list {
-		if errs[i] == nil {
-			list[i].lag = lags[i]
-			list[i].measured = time.Now()
-		}
+			c.measured = time.Now()
+			c.uncommitted = lag.Uncommitted
+			c.age = lag.Age
+			c.pending = pendingPartitions(&lag, c.pending, c.measured)
+			return nil
+		})
 	}
-	return errors.Join(errs...)
+	return all.Wait()
 }
 
 // isReader reports whether a consumer belongs to another application. That includes one that the
@@ -212,7 +223,7 @@ func (r *readers) admit(key topicKey, consumers []broker.TopicConsumer) []reader
 
 	var list []reader
 	for _, c := range consumers[:min(len(consumers), room, readersPerTopic)] {
-		next := reader{meter: broker.NewLagMeter(r.broker, c.Name)}
+		var next reader
 		if i := slices.IndexFunc(sample.readers, func(known reader) bool { return known.Name == c.Name }); i >= 0 {
 			next = sample.readers[i]
 		}

@@ -64,10 +64,12 @@ type Partition struct {
 	LastWrite       time.Time // zero if unknown; reset when the partition's tablet restarts
 	BytesLastMinute int64
 
-	// Committed and Reader are set only if DescribeRequest.Consumer is set. Reader names the read session
-	// that holds the partition, and is empty if there is none.
-	Committed int64
-	Reader    string
+	// The remaining fields are set only if DescribeRequest.Consumer is set.
+	Committed    int64
+	CommittedLag time.Duration // the age of the message at Committed; 0 if there is none, or if the server does not report it
+	Read         int64         // the offset after the last message that the server has sent to a reader
+	Reader       string        // names the read session that holds the partition; empty if there is none
+	NoTraffic    bool          // nothing was written, or sent to the consumer, in the last day or since the tablet restarted
 }
 
 // Describe describes a topic. Always use it instead of the raw RPCs, because DescribeTopic and
@@ -243,7 +245,10 @@ func (d *Description) addConsumer(ctx context.Context, topics Ydb_Topic_V1.Topic
 			return fmt.Errorf("%w: partition %d has no committed offset", errIncomplete, p.ID)
 		}
 		p.Committed = position.GetCommittedOffset()
+		p.CommittedLag = position.GetMaxCommittedTimeLag().AsDuration()
+		p.Read = position.GetLastReadOffset()
 		p.Reader = position.GetReaderName()
+		p.NoTraffic = info.GetPartitionStats().GetBytesWritten().GetPerDay() == 0 && position.GetBytesRead().GetPerDay() == 0
 	}
 	d.ReadFrom = ReadFrom(result.GetConsumer())
 	return nil

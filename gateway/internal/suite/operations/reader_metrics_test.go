@@ -43,7 +43,7 @@ func readerSeries(metrics teststack.Scraper) map[string]int {
 		if strings.Contains(name, "seconds") {
 			value /= 60
 		}
-		if short, ok := strings.CutPrefix(name, "reader_"); ok {
+		if short, ok := strings.CutPrefix(name, "reader_"); ok && !strings.HasPrefix(short, "pending_offset") {
 			series[strings.ReplaceAll(short, "/local/", "")] = int(value)
 		}
 	}
@@ -75,6 +75,11 @@ func TestLagOfTopicAPIReaders(t *testing.T) {
 			}
 			if diff := cmp.Diff(want, readerSeries(metrics)); diff != "" {
 				t.Errorf("(-want +got):\n%s", diff)
+			}
+			for _, c := range s.DescribeQueue("orders").Consumers {
+				if count, isReader := want["uncommitted_messages "+c.Name+" orders"]; isReader && *c.Uncommitted != int64(count) {
+					t.Errorf("the admin API counts %d messages for %s, want %d", *c.Uncommitted, c.Name, count)
+				}
 			}
 		}
 		commit := func(partition, offset int64) { commitOffset(s, "analytics", partition, offset) }
