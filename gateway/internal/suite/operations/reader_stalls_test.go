@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
 )
@@ -35,10 +36,13 @@ func underEveryProfile(t *testing.T, partitions int, test func(t *testing.T, r *
 	t.Helper()
 	for _, profile := range append(topicd.Profiles(), testserver.NoProfile) {
 		t.Run(string(profile), func(t *testing.T) {
+			if profile != topicd.Profile244 && profile != topicd.ProfileCloud { // Only the second reports a backlog's age.
+				testsize.Slow(t)
+			}
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				r := &watchedReader{t: t, server: testserver.Start(t, topicd.Options{Profile: profile})}
-				r.Stack = teststack.New(t, teststack.Options{SharedServer: r.server})
+				r.Stack = teststack.New(t, teststack.Options{SharedServer: r.server, Log: new(testcheck.Log)})
 				r.CreateQueue("orders", object{"YdbMinActivePartitions": fmt.Sprint(partitions), "YdbMaxActivePartitions": "32"})
 				r.metrics = teststack.NewScraper(t, r.Stack, teststack.AllQueues())
 				test(t, r)
@@ -260,10 +264,9 @@ func TestMessagesBeforeAReadersStartAreNoBacklog(t *testing.T) {
 		r.wantStalled(nil, "0")
 
 		// Now neither the gateway nor the server knows when partition 1 was last written to.
-		testcheck.Elapse(time.Minute)
-		r.Control.RestartPartition("/local/orders", 1, false)
-		r.write(0, 1)
+		r.server.Restart(nil)
 		r.restartGateway()
+		r.connect(1 << 20)
 		r.wantStalled(nil, "0")
 	})
 }
