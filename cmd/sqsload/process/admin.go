@@ -26,11 +26,6 @@ func (s *Server) Profile(ctx context.Context, name, file string) error {
 	return nil
 }
 
-// Sessions returns the number of open sessions at the embedded topic server. Each is a gRPC stream.
-func (s *Server) Sessions(ctx context.Context) (int64, error) {
-	return s.Metric(ctx, "sqsgate_topicd_sessions")
-}
-
 // ErrNoMetric means that the server has no such series, or not yet.
 var ErrNoMetric = errors.New("the server has no metric")
 
@@ -78,21 +73,6 @@ func (s *Server) Search(ctx context.Context, queue, text, pageToken string) (sca
 		return 0, "", fmt.Errorf("reading a page of queue %s: %w", queue, err)
 	}
 	return page.Scanned, page.Next, nil
-}
-
-// Partitions returns the number of a queue's partitions, including those that have split.
-func (s *Server) Partitions(ctx context.Context, queue string) (int, error) {
-	response, err := s.get(ctx, "/api/queues/"+url.PathEscape(queue))
-	if err != nil {
-		return 0, err
-	}
-	var described struct {
-		Partitions []json.RawMessage `json:"partitions"`
-	}
-	if err := json.Unmarshal(response, &described); err != nil {
-		return 0, fmt.Errorf("reading the partitions of queue %s: %w", queue, err)
-	}
-	return len(described.Partitions), nil
 }
 
 // LiveBytes runs the server's garbage collector, and returns the size of its heap and stacks.

@@ -20,17 +20,3 @@ func TestFanOutIsComparedWithSendMessage(t *testing.T) {
 		t.Errorf("the table is\n%s\nwant the rows %s", out.String(), want)
 	}
 }
-
-func TestFiltersAreShownWithTheirTargets(t *testing.T) {
-	b := Bench{Filters: &Filters{Subscriptions: 1000, ExtraBytes: 3 << 19, ExtraLiveBytes: 1 << 20, ExtraStreams: 4, Loads: []FilteredLoad{{PerSecond: 5, ServerMicros: 750}}}}
-	b.Filters.ByAttributeMicros, b.Filters.ByBodyMicros = 2000, 2500
-	var out strings.Builder
-	if err := b.Text(&out); err != nil {
-		t.Fatal(err)
-	}
-	const want = "memory, MiB 1.5 20 idle: extra live heap and stacks, MiB 1.0 20 idle: extra streams 4 0 one matches, 5/s: server ms/publication 0.75 1" +
-		" 10 KB, by attribute: server ms/publication 2.00 10 KB, by body: relative to that 1.25 3"
-	if got := strings.Join(strings.Fields(out.String()), " "); !strings.HasSuffix(got, want) {
-		t.Errorf("the table is\n%s\nwant the rows %s", out.String(), want)
-	}
-}

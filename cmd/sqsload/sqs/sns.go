@@ -16,15 +16,6 @@ type Topic struct {
 	prefix string // of a Publish request, up to the message
 }
 
-// WithAttribute returns the same topic, for publications with one message attribute of type String.
-func (t Topic) WithAttribute(name, value string) Topic {
-	const entry = "MessageAttributes.entry.1."
-	t.prefix = snsForm("Publish", url.Values{
-		"TopicArn": {t.ARN}, entry + "Name": {name}, entry + "Value.DataType": {"String"}, entry + "Value.StringValue": {value},
-	}) + "&Message="
-	return t
-}
-
 // CreateTopic creates an SNS topic, or returns an existing one.
 func (c *Conn) CreateTopic(name string) (Topic, error) { return c.CreateTopicWith(name, nil) }
 
@@ -50,21 +41,12 @@ func (c *Conn) CreateTopicWith(name string, attributes map[string]string) (Topic
 }
 
 // Subscribe subscribes a queue to a topic, without a filter and with the JSON envelope.
-func (c *Conn) Subscribe(t Topic, q Queue) error { return c.SubscribeFiltered(t, q, "", "") }
-
-// SubscribeFiltered is like Subscribe, with a FilterPolicy and its FilterPolicyScope unless policy is empty.
-func (c *Conn) SubscribeFiltered(t Topic, q Queue, policy, scope string) error {
+func (c *Conn) Subscribe(t Topic, q Queue) error {
 	arn, err := c.attribute(q, "QueueArn")
 	if err != nil {
 		return err
 	}
 	parameters := url.Values{"TopicArn": {t.ARN}, "Protocol": {"sqs"}, "Endpoint": {arn}}
-	if policy != "" {
-		parameters.Set("Attributes.entry.1.key", "FilterPolicy")
-		parameters.Set("Attributes.entry.1.value", policy)
-		parameters.Set("Attributes.entry.2.key", "FilterPolicyScope")
-		parameters.Set("Attributes.entry.2.value", scope)
-	}
 	if _, err := c.callSNS("Subscribe", parameters); err != nil {
 		return fmt.Errorf("subscribing %s to %s: %w", arn, t.ARN, err)
 	}

@@ -27,10 +27,10 @@ type Command struct {
 	Warmup   time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before each measurement."`
 	Repeat   int           `group:"load" default:"3" help:"Number of runs of each benchmark. The tables show the median run."`
 	Messages int           `group:"load" default:"1000000" help:"Backlog size for the memory benchmark, which follows the send and cycle benchmarks; 0 skips it."`
-	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle, cycle-batch, ydb (those four with a separate topic server), single, round-trips, distance, sns, sns-filters, shards, wide, decoded, topic-writer, topic-reader, quota, backlogs. wide/PREFIX, topic-writer/PREFIX, topic-reader/PREFIX, quota/PREFIX and backlogs/PREFIX select the workloads whose names begin with PREFIX."`
+	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle, cycle-batch, ydb (those four with a separate topic server), single, round-trips, distance, sns, shards, wide, quota, backlogs. wide/PREFIX, quota/PREFIX and backlogs/PREFIX select the workloads whose names begin with PREFIX."`
 	Profiles string        `group:"output" type:"path" placeholder:"DIR" help:"Write the server's CPU and heap profiles to this directory. They come from an extra run that does not count."`
 
-	BacklogScale float64 `group:"load" default:"1" help:"Factor for the sizes of the backlogs in the benchmarks backlogs, decoded and topic-reader, from 0.01 to 100."`
+	BacklogScale float64 `group:"load" default:"1" help:"Factor for the sizes of the backlogs in the benchmark backlogs, from 0.01 to 100."`
 }
 
 // Help returns the details and examples for --help.
@@ -82,12 +82,8 @@ func (c *Command) benchmarks() (all []benchmark) {
 		benchmark{"round-trips", c.roundTrips},
 		benchmark{"distance", c.distance},
 		benchmark{"sns", c.fanOut},
-		benchmark{"sns-filters", c.filters},
 		benchmark{"shards", c.shards},
 		benchmark{"wide", c.wide},
-		benchmark{"decoded", c.decoded},
-		benchmark{"topic-writer", c.topicWriters},
-		benchmark{"topic-reader", c.topicReaders},
 		benchmark{"quota", c.quota},
 		benchmark{"backlogs", c.backlogs},
 	)
@@ -104,18 +100,6 @@ func (c *Command) checkOnly() error {
 	for _, only := range c.Only {
 		if prefix, found := strings.CutPrefix(only, quotaPrefix); found {
 			if err := checkQuotaPrefix(prefix); err != nil {
-				return err
-			}
-			continue
-		}
-		if strings.HasPrefix(only, writersPrefix) {
-			if err := c.checkWritersSelection(only); err != nil {
-				return err
-			}
-			continue
-		}
-		if strings.HasPrefix(only, readersPrefix) {
-			if err := checkReadersSelection(only); err != nil {
 				return err
 			}
 			continue
@@ -284,16 +268,7 @@ func (c *Command) memory(ctx context.Context, s *cli.Streams, b *report.Bench) e
 
 // withServer calls use with a new server that has these additional flags.
 func (c *Command) withServer(ctx context.Context, use func(*process.Server) error, flags ...string) error {
-	return c.withFlags(ctx, use, append(flags, cli.QuotaOff))
-}
-
-// withQuota calls use with a new server that has these additional flags and enforces write quotas.
-func (c *Command) withQuota(ctx context.Context, use func(*process.Server) error, flags ...string) error {
-	return c.withFlags(ctx, use, append(flags, quotaEnforced))
-}
-
-func (c *Command) withFlags(ctx context.Context, use func(*process.Server) error, flags []string) error {
-	server, err := c.Start(ctx, flags...)
+	server, err := c.Start(ctx, append(flags, cli.QuotaOff)...)
 	if err != nil {
 		return err
 	}

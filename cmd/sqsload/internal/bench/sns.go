@@ -48,7 +48,7 @@ func (c *Command) fanOut(ctx context.Context, _ *cli.Streams, b *report.Bench) e
 		}
 	}
 	b.FanOut = rows
-	return c.lagging(ctx, b)
+	return nil
 }
 
 // fanOutRun is a server with the topic and the queues of one row.

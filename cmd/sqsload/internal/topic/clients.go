@@ -39,28 +39,6 @@ func (c *Connection) path(queue string) string {
 
 // Writer starts a writer of package topicclient.
 func (c *Connection) Writer(ctx context.Context, queue, codec string) (load.TopicWriter, error) {
-	w, err := c.openWriter(ctx, queue, codec)
-	if err != nil {
-		return nil, err
-	}
-	return writer{w}, nil
-}
-
-// Flusher is a writer whose Write does not wait until the messages are durable. Flush does.
-type Flusher interface {
-	Flush(ctx context.Context) error
-}
-
-// AsyncWriter starts a writer of package topicclient that is a Flusher.
-func (c *Connection) AsyncWriter(ctx context.Context, queue, codec string) (load.TopicWriter, error) {
-	w, err := c.openWriter(ctx, queue, codec)
-	if err != nil {
-		return nil, err
-	}
-	return asyncWriter{w}, nil
-}
-
-func (c *Connection) openWriter(ctx context.Context, queue, codec string) (*topicclient.Writer, error) {
 	options := topicclient.WriterOptions{Driver: c.conn.Driver(), Topic: c.path(queue)}
 	switch codec {
 	case "gzip":
@@ -71,23 +49,15 @@ func (c *Connection) openWriter(ctx context.Context, queue, codec string) (*topi
 
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	return topicclient.OpenWriter(ctx, options)
+	w, err := topicclient.OpenWriter(ctx, options)
+	if err != nil {
+		return nil, err
+	}
+	return writer{w}, nil
 }
 
 func libraryMessage(m load.TopicMessage) topicclient.Message {
 	return topicclient.Message{Body: m.Body, GroupID: m.Group, DeduplicationID: m.DeduplicationID, Attributes: m.Attributes, AttributeTypes: m.AttributeTypes}
-}
-
-type asyncWriter struct{ *topicclient.Writer }
-
-// Write passes the messages to the library one by one.
-func (w asyncWriter) Write(ctx context.Context, messages []load.TopicMessage) error {
-	for _, m := range messages {
-		if err := w.WriteAsync(ctx, libraryMessage(m), nil); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 type writer struct{ *topicclient.Writer }
