@@ -16,7 +16,7 @@ import (
 // A denial discards the messages that were published during it, and no others. A subscription therefore stores when each
 // denial began and ended, so that a restart changes no verdict. The gateway that changes a queue records that
 // (denial_changes.go). A denial can also begin or end without such a record: by a restart in another mode, a date condition,
-// the creation of a queue, a crash, or a call to release 0.20. The gateways then infer the times from the catalog. That
+// the creation of a queue, a crash, or a failed write. The gateways then infer the times from the catalog. That
 // works only until the queue changes again, so each gateway watches the queues that deny deliveries (tidy.go).
 
 const (

@@ -171,11 +171,7 @@ func (s *Service) makeRoom(ctx context.Context, q *catalog.Queue, h history, par
 		if round > 0 && !backoff.Wait(ctx, round-1) {
 			return nil, errHistoryFull
 		}
-		switch progress := s.opts.Progress(ctx, topic, q.Incarnation); {
-		case progress == nil:
-		case progress.Saved == nil: // The owner runs release 0.20.
-			h = h.from(func(partition int64) int64 { return progress.Next[q.Incarnation][partition] })
-		default:
+		if progress := s.opts.Progress(ctx, topic, q.Incarnation); progress != nil {
 			h = h.from(firstNeeded(entry.Delivery{}, partitions, progress.Saved))
 		}
 	}

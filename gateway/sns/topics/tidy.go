@@ -54,7 +54,7 @@ func (t *tidier) request(entryName string) {
 }
 
 // queueChanged has the denials by a queue checked soon. Every gateway does that, because the gateway that has changed the queue
-// and the owner of the SNS topic may both run release 0.20, which records no denials.
+// may have failed to record them, and they cannot be inferred once the queue has changed again.
 func (t *tidier) queueChanged(name string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

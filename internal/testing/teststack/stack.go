@@ -185,12 +185,17 @@ func (s *Stack) runCatalog(t testing.TB) {
 	})
 }
 
+// ShutDown stops the whole gateway gracefully, including its replica of the catalog.
+func (s *Stack) ShutDown() {
+	s.T.Helper()
+	testcheck.Must(s.T, s.Server.Close(s.T.Context()))
+	s.StopCatalog()
+}
+
 // Restart stops the gateway gracefully, and starts one with the default options on its [Options.SharedServer].
 func (s *Stack) Restart(t *testing.T, server *testserver.Server) *Stack {
 	t.Helper()
-	testcheck.Must(t, s.Server.Close(t.Context()))
-	s.StopCatalog()
-
+	s.ShutDown()
 	return New(t, Options{SharedServer: server, Log: new(testcheck.Log)})
 }
 

@@ -210,13 +210,6 @@ func startRecording(t *testing.T, server *testserver.Server, mode string) *tests
 	})
 }
 
-// shutDown stops a whole gateway. One that still followed the catalog would record the denials of its own mode.
-func shutDown(t *testing.T, s *teststack.Stack) {
-	t.Helper()
-	testcheck.Must(t, s.Server.Close(t.Context()))
-	s.StopCatalog()
-}
-
 func TestRestartKeepsOnlyTheMessagesThatMayPrecedeADenial(t *testing.T) {
 	t.Parallel()
 	byTag := teststack.Statement("Deny", teststack.SNSPrincipal, "sqs:SendMessage", `"Condition":{"Null":{"aws:ResourceTag/open":"true"}}`)
@@ -233,7 +226,7 @@ func TestRestartKeepsOnlyTheMessagesThatMayPrecedeADenial(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				server := testserver.Start(t, topicd.Options{})
-				shutDown(t, startRecording(t, server, "enforce"))
+				startRecording(t, server, "enforce").ShutDown()
 				testcheck.Elapse(time.Minute)
 
 				s := startRecording(t, server, c.formerMode)
@@ -250,7 +243,7 @@ func TestRestartKeepsOnlyTheMessagesThatMayPrecedeADenial(t *testing.T) {
 				if c.denyFollows {
 					s.StoreQueue("q", c.deny)
 				}
-				shutDown(t, s)
+				s.ShutDown()
 				restore()
 
 				s = startRecording(t, server, "enforce")

@@ -54,8 +54,7 @@ func (d *deployment) start(mode string, file ...declare.Queue) {
 }
 
 func (d *deployment) restart(mode string, file ...declare.Queue) {
-	testcheck.Must(d.t, d.Server.Close(d.t.Context()))
-	d.StopCatalog()
+	d.ShutDown()
 	testcheck.Elapse(time.Second)
 	d.start(mode, file...)
 	testcheck.Elapse(100 * time.Millisecond)
@@ -284,7 +283,7 @@ func TestRestartChangesNoVerdictBehindABacklog(t *testing.T) {
 	}
 }
 
-// Release 0.20 keeps the record of a denial that it lifts. Here no other gateway runs until the queue has changed again.
+// A failed write keeps the record of a denial that is lifted. Here no other gateway runs until the queue has changed again.
 func TestUnwatchedEndOfADenialLosesNoBacklog(t *testing.T) {
 	t.Parallel()
 	deny := func(d *deployment) { d.setPolicy(denyDeliveries()) }
@@ -320,7 +319,7 @@ func TestUnwatchedEndOfADenialLosesNoBacklog(t *testing.T) {
 	}
 }
 
-// The owner of the topic may run release 0.20, so the other gateways must not leave the record to it.
+// The owner of the topic may be stopping, so the other gateways must not leave the record to it.
 func TestGatewayThatDeliversNothingRecordsTheEndOfADenial(t *testing.T) {
 	t.Parallel()
 	deploy(t, "enforce", func() []string { return []string{denyDeliveries()} }, func(d *deployment) {
