@@ -29,8 +29,6 @@ func EncodeWithHeaders(m *Message) (Record, error) {
 
 // EncodeSend is [EncodeWithHeaders] for a send to a queue, which has more than ten attributes only in a migration. All
 // attributes that need their data type stay regular ones, as they were at the source. stamp is nil unless the queue is FIFO.
-//
-// It is not for an SNS topic, whose raw deliveries must reject a message that was published with more than ten.
 func EncodeSend(m *Message, stamp *Stamp) (Record, error) {
 	regular, headers := splitAttributes(m.Attributes)
 	return encodeApart(m, stamp, regular, headers)

@@ -99,7 +99,7 @@ func FuzzRecipient(f *testing.F) {
 
 // BenchmarkNoRecipient compares the check of an ordinary message with the parsing of its header.
 func BenchmarkNoRecipient(b *testing.B) {
-	r, err := EncodeStamped(&Message{GroupID: "customer-17", DeduplicationID: "order-42", SenderID: "key"}, Stamp{})
+	r, err := EncodeStamped(&Message{GroupID: "customer-17", DeduplicationID: "order-42", SenderID: "key"}, &Stamp{})
 	if err != nil {
 		b.Fatal(err)
 	}

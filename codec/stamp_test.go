@@ -8,7 +8,7 @@ import (
 func TestStampIsStoredAndDoesNotMove(t *testing.T) {
 	t.Parallel()
 	for _, want := range []Stamp{{}, {Incarnation: 7, Generation: 255}, {Incarnation: math.MaxUint64, Generation: math.MaxUint64}} {
-		r, err := EncodeStamped(&Message{Body: []byte("b"), GroupID: "g", DeduplicationID: "d"}, want)
+		r, err := EncodeStamped(&Message{Body: []byte("b"), GroupID: "g", DeduplicationID: "d"}, &want)
 		if got, ok := StampOf(r); err != nil || !ok || got != want {
 			t.Errorf("stored %+v, %t, %v; want %+v", got, ok, err, want)
 		}

@@ -52,7 +52,7 @@ func TestRules(t *testing.T) {
 // A subscription with its own consumer has another incarnation than the SNS topic that stamps its messages.
 func TestSubscriptionComparesStampedAndUnstampedSends(t *testing.T) {
 	r := newRules(&Spec{FIFO: true, Incarnation: 1, Relay: struct{ relay.Router }{}}, &Options{})
-	stamped, err := codec.EncodeStamped(&codec.Message{}, codec.Stamp{Incarnation: 2})
+	stamped, err := codec.EncodeStamped(&codec.Message{}, &codec.Stamp{Incarnation: 2})
 	if err != nil {
 		t.Fatal(err)
 	}

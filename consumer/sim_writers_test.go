@@ -59,7 +59,7 @@ func foreignRecord(m *simMessage, out *codec.Message) codec.Record {
 		}
 	}
 
-	record, err := codec.EncodeStamped(out, stamp)
+	record, err := codec.EncodeStamped(out, &stamp)
 	if err != nil {
 		panic(err) // the simulation sends only valid messages
 	}

@@ -241,7 +241,7 @@ func (s *stack) record(m message) codec.Record {
 		if m.otherQueue {
 			stamp.Incarnation++
 		}
-		record, err = codec.EncodeStamped(&out, stamp)
+		record, err = codec.EncodeStamped(&out, &stamp)
 	}
 	testcheck.Must(s.t, err)
 	return record

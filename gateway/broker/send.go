@@ -55,7 +55,7 @@ func (b *Broker) write(ctx context.Context, q *Queue, messages []codec.Message, 
 	sent := make([]Sent, len(messages))
 	records := make([]partition.Message, 0, len(messages))
 	for i := range messages {
-		record, err := q.encode(&messages[i])
+		record, err := q.spec.Encode(&messages[i], nil)
 		if err != nil {
 			sent[i].Err = err
 			continue
@@ -206,12 +206,4 @@ func detachBodies(messages []partition.Message, requestBytes int) {
 	for i := range messages {
 		messages[i].Record.Data = bytes.Clone(messages[i].Record.Data)
 	}
-}
-
-// encode returns the record of a message for a standard queue or SNS topic.
-func (q *Queue) encode(m *codec.Message) (codec.Record, error) {
-	if entry.Is(q.Name) {
-		return codec.Encode(m)
-	}
-	return codec.EncodeSend(m, nil)
 }

@@ -296,12 +296,12 @@ func (q *dedupQueue) store(pool *partition.Pool, write *dedupWrite, private bool
 func (q *dedupQueue) foreignRecord(write *dedupWrite, private bool) (codec.Record, error) {
 	m := &codec.Message{Body: []byte(write.body), GroupID: write.group, DeduplicationID: write.id, PrivateDeduplication: private}
 	if write.otherQueue != (codec.Stamp{}) {
-		record, err := codec.EncodeStamped(m, write.otherQueue)
+		record, err := codec.EncodeStamped(m, &write.otherQueue)
 		record.ProducerID = "sqsgate/other"
 		return record, err
 	}
 
-	record, err := codec.EncodeStamped(m, codec.Stamp{Incarnation: q.incarnation})
+	record, err := codec.EncodeStamped(m, &codec.Stamp{Incarnation: q.incarnation})
 	record.ProducerID = "application"
 	if !private {
 		record.Metadata = slices.Insert(record.Metadata, 0, codec.Item{Key: "__sqs_deduplication_id", Value: []byte("copied")})
