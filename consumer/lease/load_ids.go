@@ -22,13 +22,6 @@ func (m *Machine) checkID(msg Message) (duplicate, counted bool) {
 	return duplicate, counted
 }
 
-func (m *Machine) dropDuplicate(msg Message) {
-	m.emit(Op{Kind: OpDuplicate, Offset: msg.Offset, Count: 1, Time: writeTime(msg.WriteTime)})
-	if !m.dups.add(msg.Offset, msg.Offset+1, writeTime(msg.WriteTime)) {
-		m.unchecked++
-	}
-}
-
 // markChecked records that all messages below offset have been checked for duplicates and delays.
 func (m *Machine) markChecked(offset int64) { m.checked = max(m.checked, offset) }
 
