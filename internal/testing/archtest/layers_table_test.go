@@ -128,6 +128,7 @@ var layers = []layer{
 	{"internal/testing/testsize", []string{"internal/testing/testcheck"}, "only for tests"},
 	{"internal/testing/topictest", nil, "the conformance suite of a topic server"},
 	{"internal/textfile", nil, "a leaf"},
+	{"internal/tools/benchtables", []string{"cmd/sqsload/report"}, "writes the results of the benchmarks into the manual"},
 	{"internal/tools/flaky", nil, "a tool for CI"},
 	{"internal/tools/rename", nil, "a tool for whoever hosts the module"},
 	{"internal/tools/slowest", nil, "a tool for CI"},

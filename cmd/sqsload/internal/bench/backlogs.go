@@ -100,6 +100,9 @@ func checkBacklogsSelection(only string) error {
 }
 
 // backlogs measures the memory of a gateway that starts in front of many backlogs. Each workload runs once and alone.
+//
+// That gateway is told how much memory it has, but no limit is enforced. Its metrics are scraped, and then one worker starts
+// for each queue. The workers take only a part of the backlogs, so most of the bytes read are the readahead.
 func (c *Command) backlogs(ctx context.Context, _ *cli.Streams, b *report.Bench) error {
 	for _, w := range backlogsWorkloads() {
 		if len(c.Only) > 0 && !slices.ContainsFunc(c.Only, w.selectedBy) {

@@ -39,7 +39,8 @@ func (c *Command) shortOptions(server *process.Server, scenario load.Scenario, c
 	return o, err
 }
 
-// distance measures the throughput of one queue at several latencies.
+// distance measures the throughput of one queue at several latencies. It compares it with the rate if every call took one
+// round trip, which leaves out the disk sync, the wait for the next request to the topic server, and the wait for a core.
 func (c *Command) distance(ctx context.Context, s *cli.Streams, b *report.Bench) error {
 	for _, latency := range []time.Duration{2 * time.Millisecond, 10 * time.Millisecond, 40 * time.Millisecond} {
 		err := c.withServer(ctx, func(server *process.Server) error {
@@ -78,7 +79,8 @@ func (c *Command) distantRun(ctx context.Context, s *cli.Streams, server *proces
 	return c.profile(ctx, s, server, o, fmt.Sprintf("%s-%s-%d", scenario, latency, connections))
 }
 
-// roundTrips measures how many round trips to the topic server each operation takes.
+// roundTrips measures how many round trips to the topic server each operation takes. That is its median duration divided by
+// the latency, so it includes the time in the server and on the disk.
 func (c *Command) roundTrips(ctx context.Context, s *cli.Streams, b *report.Bench) error {
 	add := func(operation string, ms, target float64) {
 		latency := cli.Milliseconds(roundTripLatency)

@@ -83,6 +83,10 @@ func (c *Command) wantsWorkload(name string) bool {
 // quota measures how much of a partition's quota reaches the clients, and whether a backlog stalls other
 // messages. The workloads wait for quotas and not for cores, so they run side by side and once. Each has its
 // own server, so that they do not share caches.
+//
+// A share is the bytes delivered, divided by the allowance of the quota. Bytes delivered are message bodies, and a
+// redelivered message counts once. Bytes read are those that the topic server charged to the backlog's topic, including
+// metadata, searches and abandoned reads. A workload misses its targets unless every message arrived intact.
 func (c *Command) quota(ctx context.Context, _ *cli.Streams, b *report.Bench) error {
 	drains := slices.DeleteFunc(quotaWorkloads(), func(w quotaWorkload) bool { return !c.wantsWorkload(w.name) })
 	stalls := slices.DeleteFunc(stallWorkloads(), func(w stallWorkload) bool { return !c.wantsWorkload(w.name) })

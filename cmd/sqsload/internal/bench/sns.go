@@ -26,7 +26,8 @@ const (
 )
 
 // fanOut compares Publish with SendMessage. Each run has a new server, so that it does not pay for
-// the compactions of another, and the rows take turns.
+// the compactions of another, and the rows take turns. Subscriptions have the JSON envelope and no filter. A run fails
+// unless every queue gets exactly the acknowledged messages.
 func (c *Command) fanOut(ctx context.Context, _ *cli.Streams, b *report.Bench) error {
 	rows := []report.FanOut{{Action: "SendMessage", Queues: 1}, {Action: "Publish"}, {Action: "Publish", Queues: 1}, {Action: "Publish", Queues: 10}}
 	runs := make([][]report.FanOut, len(rows))

@@ -65,7 +65,15 @@ func stallWorkloads() []stallWorkload {
 
 func (w stallWorkload) bodyBytes() int { return w.bytes / w.shape.Messages }
 
-// measure sends the backlog, calls filled and then ready, and runs the workload.
+// measure sends the backlog, calls filled and then ready, and runs the workload:
+//
+//  1. The workers start, and one healthy message proves that the gateway has passed the backlog.
+//  2. If the backlog is delayed or put off, the workload waits until it begins to come due.
+//  3. Two healthy messages a second are sent for the window.
+//  4. The server stops on SIGTERM and starts again with an unused quota, and step 3 is repeated.
+//
+// It misses all its targets if step 1 reaches its time limit, or if a healthy message does not arrive. It cannot detect a
+// loss within the backlog, because most of that stays in the queue.
 func (w stallWorkload) measure(ctx context.Context, server *process.Server, filled, ready func()) (report.Quota, error) {
 	onePass := time.Duration(w.bytes) * time.Second / readQuota
 	o := backlog.StallOptions{

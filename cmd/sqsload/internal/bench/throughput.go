@@ -37,6 +37,9 @@ func (c *Command) ydbThroughput(ctx context.Context, s *cli.Streams, aim report.
 
 // measureThroughput measures one scenario on server, each run on a new queue, and appends to results.
 // It measures the machine first, because the machine's capacity varies from minute to minute.
+//
+// Each HTTP/1.1 connection sends one request at a time in the JSON protocol. The cycles fail if a message is lost, duplicated
+// or corrupt. The queues are standard queues, so no order is checked.
 func (c *Command) measureThroughput(ctx context.Context, s *cli.Streams, server *process.Server, aim report.Aim, profileName string, results *[]report.Figure) error {
 	machine, err := limits.Measure(ctx, limits.Options{Dir: c.DataRoot, Body: int(c.Body), Connections: c.Connections, Echo: cli.EchoCommand()})
 	if err != nil {

@@ -59,6 +59,9 @@ func checkWideSelection(only string) error {
 
 // wide measures what a message costs on few and on many partitions. The runs of a row follow each other, because the
 // machine's speed varies.
+//
+// The queues cannot split, and a FIFO queue has no limit on its messages per second. CPU times and write requests count from
+// the end of the warm-up, and are divided by the messages that the gateway wrote in that time.
 func (c *Command) wide(ctx context.Context, s *cli.Streams, b *report.Bench) error {
 	for _, row := range wideRows() {
 		if len(c.Only) > 0 && !slices.ContainsFunc(c.Only, func(only string) bool { return selectsWide(only, &row) }) {
