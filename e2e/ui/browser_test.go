@@ -117,7 +117,7 @@ func run[T any](b *browser, action chromedp.Action[T]) T {
 }
 
 // navigate runs a step that loads a page with the given HTTP status. The page comes from a navigation, or from a form
-// that a script posts.
+// that a script posts. If that form fails, its problem must be in view.
 func (b *browser) navigate(status int64, step chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
 	if status >= 400 {
@@ -133,6 +133,24 @@ func (b *browser) navigate(status int64, step chromedp.Action[chromedp.Void]) {
 		: performance.getEntriesByType("navigation")[0]).responseStatus`)
 	if got != fmt.Sprint(status) {
 		b.t.Fatalf("%s has status %s, want %d: %s", b.script(`return location`), got, status, b.text("main"))
+	}
+	if status >= 400 && b.script(`return !!window.earlierBody`) == "true" {
+		b.seeProblemInView()
+	}
+}
+
+// seeProblemInView waits until an error, or a field with a problem, has the focus. The element and its problem must be
+// wholly in the viewport, and not covered. It does not scroll.
+func (b *browser) seeProblemInView() {
+	b.t.Helper()
+	const focused = `document.activeElement`
+	inView := focused + `.matches("[role=alert], [aria-invalid]") && [` + focused + `, ...` + focused + `.parentElement.querySelectorAll(":scope > [aria-invalid] ~ .problem")].every((e) => {
+		const { top, bottom, left, right } = e.getBoundingClientRect();
+		return top >= -1 && bottom <= innerHeight + 1 && e.contains(document.elementFromPoint(left + Math.min((right - left) / 2, 20), (top + bottom) / 2));
+	})`
+	if !b.eventually(inView) {
+		b.t.Fatalf("no problem is in view with the focus, which is on %s",
+			b.script(`return `+focused+`.outerHTML.slice(0, 200) + " at y=" + `+focused+`.getBoundingClientRect().top`))
 	}
 }
 
@@ -277,11 +295,22 @@ func (b *browser) inspect(name string) {
 // screenshot saves the page if SCREENSHOTS names a directory.
 func (b *browser) screenshot(name string) {
 	b.t.Helper()
+	b.save(name, chromedp.FullScreenshot(100))
+}
+
+// screenshotViewport is like screenshot, but saves only what is in view.
+func (b *browser) screenshotViewport(name string) {
+	b.t.Helper()
+	b.save(name, chromedp.CaptureScreenshot())
+}
+
+func (b *browser) save(name string, capture chromedp.Action[[]byte]) {
+	b.t.Helper()
 	dir := os.Getenv("SCREENSHOTS")
 	if dir == "" {
 		return
 	}
-	if err := cmp.Or(os.MkdirAll(dir, 0o755), os.WriteFile(filepath.Join(dir, name+".png"), run(b, chromedp.FullScreenshot(100)), 0o644)); err != nil {
+	if err := cmp.Or(os.MkdirAll(dir, 0o755), os.WriteFile(filepath.Join(dir, name+".png"), run(b, capture), 0o644)); err != nil {
 		b.t.Fatal(err)
 	}
 }

@@ -113,6 +113,7 @@ func TestFormsKeepEachOthersInput(t *testing.T) {
 	b.see("#MessageRetentionPeriod + small", "seconds (14 d)")
 	b.follow(400, "#attributes button")
 	b.problem("#attributes", "VisibilityTimeout", "changed to “50”")
+	b.click("#attributes .consent input")
 	b.follow(200, "#attributes button")
 	s.has("q", `"VisibilityTimeout":"60"`, `"MessageRetentionPeriod":"1209600"`, `:second\",\"maxReceiveCount\":7`)
 

@@ -118,6 +118,7 @@ func TestStopReportsTheStepInFlight(t *testing.T) {
 	case <-time.After(patience):
 		t.Fatal("the change has not continued")
 	}
+	b.await(`document.activeElement.name === "stop"`)
 	b.click("#change .buttons :last-child")
 	close(stopped)
 

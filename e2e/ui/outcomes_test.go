@@ -66,10 +66,12 @@ func TestSettingsSayWhatWillHappen(t *testing.T) {
 	s.create("failed", nil)
 	s.create("q", object{"YdbMaxActivePartitions": "2"})
 	b := s.browse()
+	s.sns("SetTopicAttributes", "TopicArn", "arn:aws:sns:us-east-1:000000000000:events", "AttributeName", "Policy", "AttributeValue", `{"a":1}`)
 	b.open(200, "/ui/topics/events")
-	b.fill("#policy", "Policy", `{"a":1}`)
-	b.follow(200, "#policy button")
 	b.see("#alerts", "The policy is invalid: the policy needs a Statement")
+	b.fill("#policy", "Policy", `{"Statement":[{"Effect":"Nope","Principal":"*","Action":"sns:Publish"}]}`)
+	b.follow(400, "#policy button")
+	b.problem("#policy", "Policy", "Effect")
 	b.fill("#policy", "Policy", "")
 	b.follow(200, "#policy button")
 	b.await(textOf("#alerts") + ` === ""`)
@@ -115,6 +117,8 @@ func TestSearchFindsWhatThePageShows(t *testing.T) {
 		b.search("attribute", item)
 		b.see("#matched", "1 message matched.")
 	}
+	b.search("attribute", "ce:type=paid")
+	b.see(".message dd mark", "paid")
 
 	b.search("attribute", "", "contains", "Ж")
 	b.see("#matched", "0 messages matched.")

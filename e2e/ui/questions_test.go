@@ -66,6 +66,7 @@ func TestOnePageAsksAllQuestionsOfASave(t *testing.T) {
 	b.fill("#tags .inline", "key", "env", "value", "dev")
 	b.follow(400, "#tags .inline button")
 	b.see("#tags", "Meanwhile, the tag env was set to “prod”.")
+	b.click("#tags .consent input")
 	b.follow(200, "#tags .inline button")
 	s.expect("ListQueueTags", object{"QueueUrl": "q"}, `"env":"dev"`)
 

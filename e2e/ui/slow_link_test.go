@@ -29,6 +29,16 @@ var formsByPage = []map[string][]string{
 	},
 }
 
+// badFields has a field and a value for which the gateway rejects each form. It never rejects a sign-out.
+var badFields = map[string][2]string{
+	"attributes": {"KmsDataKeyReusePeriodSeconds", "1"}, "tag": {"key", " "}, "untag": {"key", "%"}, "send": {"attributes", "a"},
+	"purge": {"confirm", "x"}, "delete": {"confirm", "x"}, "policy": {"Policy", "{"}, "publish": {"attributes", "a"},
+	"subscribe": {"FilterPolicy", "{"}, "edit": {"FilterPolicy", "{"}, "unsubscribe": {"subscription", "x"},
+	"delete-topic": {"confirm", "x"}, "create-topic": {"name", "a b"}, "create": {"name", "a b"},
+	"redrive": {"MaxNumberOfMessagesPerSecond", "x"}, "cancel": {"task", "x"},
+	"change": {"positions", "x"}, "replay": {"rate", "x"}, "cancel-replay": {"task", "x"},
+}
+
 func TestSlowLinkCoversEachForm(t *testing.T) {
 	var covered []string
 	for _, pages := range formsByPage {
@@ -86,7 +96,7 @@ func (l *slowLink) admit(r *http.Request) bool {
 	return false
 }
 
-func TestFormSendsWhatItHeldAtTheClick(t *testing.T) {
+func TestEachFormSendsWhatItHeldAndShowsItsError(t *testing.T) {
 	t.Parallel()
 	const token = "0123456789abcdef-token"
 	s := serve(t, append(storage(t), "--admin-token="+token)...)
@@ -114,34 +124,57 @@ func TestFormSendsWhatItHeldAtTheClick(t *testing.T) {
 	s.do(replay)
 
 	for _, pages := range formsByPage {
-		t.Run("", func(t *testing.T) {
-			t.Parallel()
-			link := &slowLink{posted: make(chan string, 10), release: make(chan struct{})}
-			b := (&server{t: t, Admin: s.Admin}).browseThroughProxy(link.admit)
-			b.allow("502")
-			b.open(401, "/ui/")
-			b.fill("form", "token", token)
-			b.follow(200, "form button")
-			for path, names := range pages {
-				b.open(200, path)
-				for _, name := range names {
-					b.meddleWhileSaving(link, name)
+		for device, width := range map[string]int64{"desktop": 1280, "phone": 390} {
+			t.Run(device, func(t *testing.T) {
+				t.Parallel()
+				link := &slowLink{posted: make(chan string, 10), release: make(chan struct{})}
+				b := (&server{t: t, Admin: s.Admin}).browseThroughProxy(link.admit)
+				b.allow("502")
+				b.emulate(width, "light")
+				b.open(401, "/ui/")
+				b.fill("form", "token", token)
+				b.follow(200, "form button")
+				for path, names := range pages {
+					for _, name := range names {
+						b.open(200, path)
+						b.provokeRejection(name)
+						b.screenshotViewport("rejected-" + name + "-" + device)
+						b.meddleWhileSaving(link, name)
+					}
 				}
-			}
-		})
+			})
+		}
 	}
+}
+
+// provokeRejection submits a form with a bad field.
+func (b *browser) provokeRejection(name string) {
+	b.t.Helper()
+	if name == "sign-out" {
+		return
+	}
+	form, submit := b.prepare(name)
+	b.fill(form, badFields[name][0], badFields[name][1])
+	b.follow(400, submit)
+}
+
+// prepare opens a form, and fills in its required fields. It returns the selectors of the form and of its button.
+func (b *browser) prepare(name string) (form, submit string) {
+	b.t.Helper()
+	form = `form:has([name=do][value="` + name + `"])`
+	submit = form + " button:not([type=button])"
+	b.await(`document.querySelector(` + quote(submit) + `)`)
+	b.script(`window.form = document.querySelector(` + quote(form) + `);
+		if (!form.closest("dialog[open]")) document.querySelector("[data-dialog=` + name + `]")?.click();
+		for (const group of form.querySelectorAll("details")) group.open = true;
+		for (const field of form.querySelectorAll(":required")) field.value = "1"`)
+	return form, submit
 }
 
 // meddleWhileSaving submits a form, and types, clicks and cancels until it fails. Nothing of that may have an effect.
 func (b *browser) meddleWhileSaving(link *slowLink, name string) {
 	b.t.Helper()
-	form := `form:has([name=do][value="` + name + `"])`
-	submit := form + " button:not([type=button])"
-	b.await(`document.querySelector(` + quote(submit) + `)`)
-	b.script(`window.form = document.querySelector(` + quote(form) + `);
-		document.querySelector("[data-dialog=` + name + `]")?.click();
-		for (const group of form.querySelectorAll("details")) group.open = true;
-		for (const field of form.querySelectorAll(":required")) field.value = "1"`)
+	form, submit := b.prepare(name)
 	const input = `return JSON.stringify([location.href, [...document.querySelectorAll("dialog[open], input:not([type=hidden]), textarea, select")].map((e) => e.value ?? e.id)])`
 	before := b.script(input)
 	held, _ := url.ParseQuery(b.script(`return new URLSearchParams(new FormData(form))`)) // The browser has encoded it.
@@ -177,8 +210,12 @@ func (b *browser) meddleWhileSaving(link *slowLink, name string) {
 	if after := b.script(input); after != before || len(link.posted) > 0 {
 		b.t.Errorf("%s was sent %d more times, and the input is %s, want %s", name, len(link.posted), after, before)
 	}
+	b.seeProblemInView()
 	if note := b.text(".unsent:focus"); !strings.Contains(note, "outcome of the last request is unknown") {
 		b.t.Errorf("%s has failed with %q", name, note)
+	}
+	if old := b.text(":is(dialog, .card):has(.unsent) :is([role=alert]:not(.unsent), .problem)"); old != "" {
+		b.t.Errorf("%s still shows the earlier error %q", name, old)
 	}
 	run(b, chromedp.KeyEvent(kb.Escape))
 }

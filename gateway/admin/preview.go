@@ -34,6 +34,9 @@ type Preview struct {
 	// Skipped counts the messages that the action does not apply to. Exhausted counts those that a release would turn
 	// into dead letters, and Sourceless those that a redrive can move only to a named destination.
 	Skipped, Exhausted, Sourceless int64
+	// Held counts the messages that a FIFO redrive would now leave behind, because they or earlier ones of their groups
+	// are in flight. Gaps counts the gaps between the offsets of the messages that are not skipped.
+	Held, Gaps int64
 	// Unreplayable counts the messages that arrived before ReplayableSince. A replay cannot send them once they are
 	// deleted. The other messages can be replayed until ReplayableUntil, which is 0 if no message can be replayed.
 	Unreplayable                     int64
@@ -48,12 +51,14 @@ type Preview struct {
 
 	action operator.Action
 	queue  Queue
+	list   func(MessageQuery) (*MessageList, error)
 	bytes  int
 }
 
-// NewPreview returns the empty preview of an action on a queue.
-func NewPreview(action operator.Action, queue *Queue) *Preview {
-	return &Preview{action: action, queue: *queue}
+// NewPreview returns the empty preview of an action on a queue. The function list returns a page of the queue's
+// messages, because those outside the selection can hold up a FIFO redrive.
+func NewPreview(action operator.Action, queue *Queue, list func(MessageQuery) (*MessageList, error)) *Preview {
+	return &Preview{action: action, queue: *queue, list: list}
 }
 
 // ReplayPeriod returns for how long after its arrival a deleted message can be replayed, unless it expires first.
@@ -78,6 +83,10 @@ func (p *Preview) Add(page *MessageList) error {
 		return errPreviewTooLarge
 	}
 
+	if err := p.countHeld(page.Messages); err != nil {
+		return err
+	}
+
 	if p.Origins == nil {
 		p.Origins = operator.Origins{}
 	}
@@ -97,6 +106,13 @@ func (p *Preview) Add(page *MessageList) error {
 		p.count(m, page)
 	}
 
+	slices.SortFunc(affected, operator.Position.Compare)
+	for i := 1; i < len(affected); i++ {
+		if affected[i].Partition == affected[i-1].Partition && affected[i].Offset > affected[i-1].Offset+1 {
+			p.Gaps++
+		}
+	}
+
 	switch len(affected) {
 	case 0:
 	case len(page.Messages):
@@ -107,6 +123,36 @@ func (p *Preview) Add(page *MessageList) error {
 			return fmt.Errorf("the gateway's list of messages is damaged: %w", err)
 		}
 		p.Positions = append(p.Positions, operator.NewPositions(all.Incarnation, affected).String())
+	}
+	return nil
+}
+
+// countHeld adds to Held. It looks at only one page of the messages in flight, so the count can be too low.
+func (p *Preview) countHeld(messages []operator.Message) error {
+	if !p.IsUpperBound() {
+		return nil
+	}
+	query := MessageQuery{State: operator.StateInFlight, Limit: operator.MaxMessageLimit, BodyLimit: 1}
+	if !slices.ContainsFunc(messages, func(m operator.Message) bool { return m.Group != messages[0].Group }) {
+		query.Group = messages[0].Group
+	}
+	inFlight, err := p.list(query)
+	if err != nil {
+		return err
+	}
+
+	first := map[string]operator.Position{}
+	for _, m := range slices.Backward(inFlight.Messages) {
+		if !m.Moving && !m.TooLarge {
+			first[m.Group] = m.Position()
+		}
+	}
+	for i := range messages {
+		m := &messages[i]
+		at, blocked := first[m.Group]
+		if !p.action.AppliesTo(m) || (blocked && at.Compare(m.Position()) < 0) {
+			p.Held++
+		}
 	}
 	return nil
 }
@@ -132,8 +178,14 @@ func (p *Preview) count(m *operator.Message, page *MessageList) {
 	}
 }
 
-// Affected returns the number of messages that the action changes.
-func (p *Preview) Affected() int64 { return p.Count - p.Skipped }
+// Affected returns the number of messages that the action changes. It includes the held ones, which can become free,
+// unless there are no others.
+func (p *Preview) Affected() int64 {
+	if p.Held == p.Count {
+		return 0
+	}
+	return p.Count - p.Skipped
+}
 
 // IsUpperBound reports whether the action can leave messages behind to keep the order of their FIFO groups.
 func (p *Preview) IsUpperBound() bool { return p.action.Moves && p.queue.FIFO }
@@ -150,10 +202,12 @@ func (p *Preview) Consequences(format func(int64) string) (sentences []string) {
 	release := p.action.Name == operator.Release
 	add(p.Skipped > 0 && !release, "Skipping %s: in flight.", operator.Share(p.Skipped, p.Count))
 	add(p.Skipped > 0 && release, "Skipping %s: no visibility timeout or delay to end.", operator.Share(p.Skipped, p.Count))
-	add(p.IsUpperBound(), "A message stays if it is in flight, or behind a message of its group that is in flight or skipped. "+
-		"In flight now: %s.", operator.Share(p.InFlight, p.Count))
+	add(p.IsUpperBound(), "A message stays if it is in flight, or behind a message of its group that is in flight or skipped.")
+	add(p.Held > 0, "Messages that are in flight now keep %s in the queue. Wait for the workers, or release the groups first.", operator.Share(p.Held, p.Count))
 	add(p.action.Moves && p.Sourceless > 0, "Unless you choose a destination, %s will be skipped: %s.", operator.Share(p.Sourceless, p.Count), SkipNoSource)
 	add(p.action.Destructive && p.Affected() > 0, "%s", p.replayWarning(format))
+	add(p.action.Destructive && p.Gaps > operator.MaxPlanGaps && p.Unreplayable < p.Affected(),
+		"The messages form over %d separate ranges, so a replay may need the same search conditions, or shorter periods.", operator.MaxPlanGaps)
 
 	exhausted := operator.Share(p.Exhausted, p.Count) + " will become dead letters"
 	uncertain := p.Sourceless < p.Affected() // The receive count of a dead letter includes the receives in its source queue.

@@ -53,7 +53,7 @@ func TestPreviewNamesTheConsequences(t *testing.T) {
 	messages := []operator.Message{
 		{Offset: 0, State: operator.StateInFlight, ReceiveCount: 2},
 		{Offset: 1, State: operator.StateInFlight, ReceiveCount: 1},
-		{Offset: 2, State: operator.StateVisible, ReceiveCount: 2, DeadLetterSource: "source"},
+		{Offset: 2, Group: "other", State: operator.StateVisible, ReceiveCount: 2, DeadLetterSource: "source"},
 	}
 	token := func(offsets ...int64) string {
 		positions := operator.Positions{Incarnation: 7}
@@ -72,7 +72,8 @@ func TestPreviewNamesTheConsequences(t *testing.T) {
 		{operator.Delete, true, []int64{2}, "Skipping 2 of the 3 messages: in flight. The whole selection can be replayed until 3600000."},
 		{operator.Redrive, false, []int64{2}, "Skipping 2 of the 3 messages: in flight."},
 		{operator.Redrive, true, []int64{0, 1, 2}, "A message stays if it is in flight, or behind a message of its group that is in flight or skipped. " +
-			"In flight now: 2 of the 3 messages. Unless you choose a destination, 2 of the 3 messages will be skipped: no source queue to return to."},
+			"Messages that are in flight now keep 2 of the 3 messages in the queue. Wait for the workers, or release the groups first. " +
+			"Unless you choose a destination, 2 of the 3 messages will be skipped: no source queue to return to."},
 		{operator.Release, true, []int64{0, 1}, "Skipping 1 of the 3 messages: no visibility timeout or delay to end. " +
 			"1 of the 3 messages will become dead letters in failed at the next receive, because maxReceiveCount is 2."},
 	} {
@@ -80,7 +81,7 @@ func TestPreviewNamesTheConsequences(t *testing.T) {
 		p := NewPreview(action, &Queue{
 			FIFO: c.fifo, Attributes: map[string]string{"YdbTopicRetentionSeconds": "3600"},
 			DeadLetter: DeadLetter{Target: "failed", TargetExists: true, MaxReceiveCount: 2},
-		})
+		}, func(MessageQuery) (*MessageList, error) { return &MessageList{Messages: messages[:2]}, nil })
 		testcheck.Must(t, p.Add(&MessageList{ReplayableSince: -1, Positions: token(0, 1, 2), Messages: messages}))
 
 		if got := strings.Join(p.Consequences(func(ms int64) string { return fmt.Sprint(ms) }), " "); got != c.want {
@@ -88,6 +89,54 @@ func TestPreviewNamesTheConsequences(t *testing.T) {
 		}
 		if p.Affected() != int64(len(c.offsets)) || !slices.Equal(p.Positions, []string{token(c.offsets...)}) {
 			t.Errorf("%s affects %d messages at %q, want the offsets %v", c.action, p.Affected(), p.Positions, c.offsets)
+		}
+	}
+}
+
+func TestPreviewCountsWhatAFIFORedriveLeavesBehind(t *testing.T) {
+	redrive, _ := operator.Find(operator.Redrive)
+	selected := operator.Message{Group: "g", Partition: 1, Offset: 5, State: operator.StateVisible}
+	for name, c := range map[string]struct {
+		inFlight []operator.Message
+		held     int64
+	}{
+		"none":            {nil, 0},
+		"earlier":         {[]operator.Message{{Group: "g", Partition: 1, Offset: 4}}, 1},
+		"in a parent":     {[]operator.Message{{Group: "g", Offset: 9}}, 1},
+		"later":           {[]operator.Message{{Group: "g", Partition: 1, Offset: 6}}, 0},
+		"on both sides":   {[]operator.Message{{Group: "g", Offset: 1}, {Group: "g", Partition: 1, Offset: 6}}, 1},
+		"another group":   {[]operator.Message{{Group: "h"}}, 0},
+		"being moved":     {[]operator.Message{{Group: "g", Moving: true}}, 0},
+		"held for a size": {[]operator.Message{{Group: "g", TooLarge: true}}, 0},
+	} {
+		p := NewPreview(redrive, &Queue{FIFO: true}, func(query MessageQuery) (*MessageList, error) {
+			if query.State != operator.StateInFlight || query.Group != "g" {
+				t.Errorf("%s: the query is %+v, want the group's messages in flight", name, query)
+			}
+			return &MessageList{Messages: c.inFlight}, nil
+		})
+		testcheck.Must(t, p.Add(&MessageList{Messages: []operator.Message{selected}}))
+		if p.Held != c.held || p.Affected() != 1-c.held {
+			t.Errorf("%s: %d are held and %d affected, want %d held", name, p.Held, p.Affected(), c.held)
+		}
+	}
+}
+
+func TestPreviewWarnsOfAScatteredDeletion(t *testing.T) {
+	deletion, _ := operator.Find(operator.Delete)
+	for _, c := range []struct {
+		count, stride int64
+		want          bool
+	}{{operator.MaxPlanGaps + 1, 2, false}, {operator.MaxPlanGaps + 2, 2, true}, {operator.MaxPlanGaps + 2, 1, false}} {
+		page := new(MessageList)
+		for i := range c.count {
+			page.Messages = append(page.Messages, operator.Message{Offset: (c.count - i) * c.stride, State: operator.StateVisible})
+		}
+		p := NewPreview(deletion, &Queue{}, nil)
+		testcheck.Must(t, p.Add(page))
+		got := strings.Join(p.Consequences(func(int64) string { return "" }), " ")
+		if strings.Contains(got, "separate ranges") != c.want {
+			t.Errorf("%+v: the preview says %q", c, got)
 		}
 	}
 }

@@ -5,10 +5,15 @@ import (
 	"fmt"
 	"math"
 	"net/url"
+	"strings"
 	"time"
+
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/operator"
 )
 
-// RepeatWarnings returns a warning if one of the queue's latest replays may have sent messages that a query selects.
+// RepeatWarnings returns a warning for each of the queue's latest replays that may have sent, or may still send, messages
+// that a query selects. It omits those that precede a completed one.
 // preview is the last page of the query's preview.
 func RepeatWarnings(ctx context.Context, editor Editor, queue string, query MessageQuery, preview *ReplayPreview) ([]string, error) {
 	list, err := editor.Replays(ctx, queue)
@@ -25,15 +30,29 @@ func RepeatWarnings(ctx context.Context, editor Editor, queue string, query Mess
 		}
 	}
 
+	var warnings []string
 	for _, r := range list.Replays {
 		values, _ := url.ParseQuery(r.Selection) // A gateway has encoded it.
 		earlier, err := ParseMessageQuery(values, time.Time{})
-		if err == nil && r.Sent > 0 && overlaps(&earlier, &query) {
-			return []string{fmt.Sprintf("The replay that started at %s covered some of the same arrival times, and has sent its matches to %s. "+
-				"Messages that match both selections are sent once more.", time.UnixMilli(r.Started).UTC().Format(time.DateTime+" MST"), r.To)}, nil
+		if err != nil || !overlaps(&earlier, &query) || (r.Sent == 0 && r.Status != string(catalog.TaskRunning)) {
+			continue
+		}
+		warnings = append(warnings, r.repeatWarning())
+		if r.Status == string(catalog.TaskCompleted) {
+			break
 		}
 	}
-	return nil, nil
+	return warnings, nil
+}
+
+func (r *Replay) repeatWarning() string {
+	sent := fmt.Sprintf("%d of its matches", r.Sent)
+	if r.Total > 0 {
+		sent = operator.Share(r.Sent, r.Total)
+	}
+	return fmt.Sprintf("The replay that started at %s covers some of the same arrival times. Its status is %s, and it has sent %s to %s. "+
+		"Those that it sends and that also match this selection are sent once more.",
+		time.UnixMilli(r.Started).UTC().Format(time.DateTime+" MST"), strings.ToLower(r.Status), sent, r.To)
 }
 
 // overlaps reports whether a message could match two queries, as far as their times, IDs and groups tell.

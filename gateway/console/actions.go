@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -39,7 +40,7 @@ func (c *Console) untagQueue(r *http.Request, form input) (string, error) {
 	return "", c.changeTag(r, form, key, "UntagQueue", map[string]any{"TagKeys": []string{key}})
 }
 
-// changeTag is like call, but does not discard a value that the form's page did not show. The next page shows it.
+// changeTag is like call, but asks before it discards a value that the form's page did not show.
 func (c *Console) changeTag(r *http.Request, form input, key, action string, params map[string]any) error {
 	q, err := c.opts.Gateway.DescribeWithoutConsumers(r.Context(), queueName(r))
 	if err != nil {
@@ -47,7 +48,11 @@ func (c *Console) changeTag(r *http.Request, form input, key, action string, par
 	}
 	shown, _ := url.ParseQuery(form.Get(wasPrefix + "tags")) // The template has encoded it.
 	if stored := q.Tags[key]; form.Has(wasPrefix+"tags") && !slices.Contains([]string{"", shown.Get(key), form.Get("value")}, stored) {
-		return invalid("Meanwhile, the tag %s was set to “%s”. Submit again to discard that value.", key, stored)
+		question := fmt.Sprintf("Meanwhile, the tag %s was set to “%s”.", key, stored)
+		if !form.Has("value") { // The next page shows the value beside its button.
+			return invalid("%s Remove it again to discard that value.", question)
+		}
+		form.askToReplace("value", key+"="+stored, question)
 	}
 	return c.call(r, form, action, params)
 }

@@ -1,12 +1,12 @@
 package console
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"sqsgate/gateway/admin"
@@ -33,10 +33,10 @@ func (c *Console) setAttributes(r *http.Request, form input) (string, error) {
 			case a.Name == api.AttrKmsReuse && form.text(a.Name)+form.text(api.AttrKmsKey) == "": // It is hidden with its key.
 			case a.Kind == "json":
 				set[a.Name] = form.text(a.Name)
-				_, err := api.CheckQueueAttributes(map[string]string{a.Name: set[a.Name]}, nil, q.FIFO)
-				if err != nil && a.Name == api.AttrPolicy { // The error of SQS may not name the defect.
-					err = cmp.Or(policyDefect(api.Service, set[a.Name]), err)
+				if a.Name == api.AttrPolicy { // The error of SQS may not name the defect.
+					form.check(a.Name, policyDefect(api.Service, set[a.Name]))
 				}
+				_, err := api.CheckQueueAttributes(map[string]string{a.Name: set[a.Name]}, nil, q.FIFO)
 				form.check(a.Name, err)
 			default:
 				set[a.Name] = c.attribute(form, a.Name, q.Attributes)
@@ -113,7 +113,8 @@ func (c *Console) redrivePolicy(r *http.Request, form input, fifo bool) string {
 }
 
 // confirmRetention rejects a shorter retention period that would lose messages at once, until the user confirms it.
-// Deleted messages are lost at either period, because they can no longer be replayed.
+// Deleted messages are lost at either period, because they can no longer be replayed. The topic's period applies to
+// all of its queues.
 func (c *Console) confirmRetention(r *http.Request, form input, q *admin.Queue, field string, set map[string]string, box consent) {
 	seconds, err := strconv.ParseInt(set[field], 10, 64)
 	if err != nil || form.problems[field] != "" || seconds >= api.QueueInt(q.Attributes, field) {
@@ -122,8 +123,10 @@ func (c *Console) confirmRetention(r *http.Request, form input, q *admin.Queue, 
 	box.Value = set[field]
 	entry, _ := c.opts.Catalog.Cached(q.Name) // A deleted queue has no messages to count.
 	limit := entry.Restores.ExpiredUpTo(c.opts.Catalog.ServerTime().UnixMilli(), 1000*seconds)
-	ask := func(query admin.MessageQuery, consequence string) {
-		lost := c.countMessages(r, query, "The queue could not be searched in time. Older messages", func(_ *admin.MessageList, m *operator.Message) bool {
+	ctx, cancel := context.WithTimeout(r.Context(), viewTimeout+countTime)
+	defer cancel()
+	ask := func(queue string, query admin.MessageQuery, consequence string) {
+		lost := c.countMessages(ctx, queue, query, "The queue could not be searched in time. Older messages", func(_ *admin.MessageList, m *operator.Message) bool {
 			return m.Arrived <= limit || (field == api.AttrRetention && !q.FIFO && m.Sent <= limit) // See docs/guarantees.md#expiry.
 		})
 		if lost != "" {
@@ -132,11 +135,20 @@ func (c *Console) confirmRetention(r *http.Request, form input, q *admin.Queue, 
 	}
 
 	if field == api.AttrRetention {
-		ctx, cancel := context.WithTimeout(r.Context(), viewTimeout)
+		ctx, cancel := context.WithTimeout(ctx, viewTimeout)
 		defer cancel()
 		if age, err := c.opts.Gateway.AgeAbove(ctx, &entry, time.Duration(seconds)*time.Second); age > 0 || err != nil {
-			ask(admin.MessageQuery{}, "%s will expire at once with a period of %s, and cannot be replayed.")
+			ask(q.Name, admin.MessageQuery{}, "%s will expire at once with a period of %s, and cannot be replayed.")
 		}
 	}
-	ask(admin.MessageQuery{State: operator.StateDeleted, Until: max(limit, 1)}, "%s can be replayed now, but not with a period of %s.")
+
+	const unreplayable = "%s can be replayed now, but not with a period of %s."
+	deleted := admin.MessageQuery{State: operator.StateDeleted, Until: max(limit, 1)}
+	ask(q.Name, deleted, unreplayable)
+	path, _ := api.SplitName(q.Name)
+	for _, other := range c.opts.Catalog.SNS().Sharing(path) {
+		if field == api.AttrTopicRetention && other.Name != q.Name && c.opts.Catalog.Has(other.Name) {
+			ask(other.Name, deleted, "The queue "+strings.ReplaceAll(other.Name, "%", "%%")+" has the same topic. "+unreplayable)
+		}
+	}
 }

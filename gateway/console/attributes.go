@@ -40,7 +40,7 @@ func editableAttributes(fifo bool) []attributeGroup {
 		field(api.AttrMinActivePartitions, "number", "The number of partitions that a new topic starts with. Raising it splits partitions at once on the embedded server, and on YDB 26.3 or later."),
 		field(api.AttrMaxActivePartitions, "number", "Busy partitions split until this many are active."),
 		field(api.AttrPartitionWriteSpeedBytes, "bytes", "The write limit of one partition, per second."),
-		field(api.AttrTopicRetention, "seconds", "How long deleted messages stay in the topic for replays and Topic API readers. Lowering it erases older ones."),
+		field(api.AttrTopicRetention, "seconds", "How long deleted messages stay in the topic for replays and Topic API readers. It applies to all queues of the topic, and lowering it erases older messages."),
 	}}, {Title: "Delivery", Attributes: []attribute{
 		field(api.AttrVisibilityTimeout, "seconds", "How long a received message stays hidden from other receivers. 0 to 43,200 seconds."),
 		field(api.AttrRetention, "seconds", "How long a message is kept if nobody deletes it. 60 to 1,209,600 seconds."),

@@ -46,7 +46,7 @@ func (t changeProgress) Outcome() string {
 	case t.Left() <= 0:
 		return t.Summary()
 	case t.interrupted:
-		return t.Summary() + " The outcome of a request is unknown, so up to " + formatMessages(t.Left()) + " may be left. Search again to find out."
+		return strings.TrimSpace(t.Summary() + " The outcome of a request is unknown, so up to " + formatMessages(t.Left()) + " may be left. Search again to find out.")
 	}
 	return t.Summary() + " The change was stopped with " + formatMessages(t.Left()) + " left."
 }
@@ -61,7 +61,7 @@ func (t changeProgress) Summary() string {
 		changed = "at least " + changed
 	}
 	sentences := []string{t.action.PastTense + " " + changed + "."}
-	if t.interrupted && t.Changed == 0 && t.Left() <= 0 {
+	if t.interrupted && t.Changed == 0 {
 		sentences = nil
 	}
 	if t.interrupted && t.Unchanged > 0 {

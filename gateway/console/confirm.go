@@ -78,13 +78,13 @@ func (c *Console) confirmView(ctx context.Context, r *http.Request, p *page) err
 	if !known {
 		return c.findUnescaped(r, errNoPage)
 	}
-	shown := &confirmation{Action: action, Back: backLink(r), Shown: sampleSize, Preview: admin.NewPreview(action, p.Queue)}
+	source := c.messagesOf(ctx, r)
+	shown := &confirmation{Action: action, Back: backLink(r), Shown: sampleSize, Preview: admin.NewPreview(action, p.Queue, source)}
 	p.Data = shown
 	if p.Progress() != nil {
 		return nil
 	}
 
-	source := c.messagesOf(ctx, r)
 	if p.Params.Has(paramTicked) {
 		rows, err := tickedRows(r)
 		if err != nil {
@@ -156,7 +156,7 @@ type counted struct {
 
 func (c *counted) String() string {
 	return fmt.Sprint(c.Count, c.InFlight, c.Skipped, c.Exhausted, c.Sourceless,
-		c.Unreplayable, c.ReplayableSince, c.ReplayableUntil, c.Retention, c.Restored, c.bytes) + ";" + c.Origins.String()
+		c.Unreplayable, c.ReplayableSince, c.ReplayableUntil, c.Retention, c.Restored, c.bytes, c.Held, c.Gaps) + ";" + c.Origins.String()
 }
 
 func parseCounted(text string, into *admin.Preview) *counted {
@@ -165,7 +165,7 @@ func parseCounted(text string, into *admin.Preview) *counted {
 	c.Origins, _ = operator.ParseOrigins(origins) // Cannot fail: Origins.String produced the text.
 
 	_, _ = fmt.Sscan(numbers, &c.Count, &c.InFlight, &c.Skipped, &c.Exhausted, &c.Sourceless,
-		&c.Unreplayable, &c.ReplayableSince, &c.ReplayableUntil, &c.Retention, &c.Restored, &c.bytes) // Empty in the first request.
+		&c.Unreplayable, &c.ReplayableSince, &c.ReplayableUntil, &c.Retention, &c.Restored, &c.bytes, &c.Held, &c.Gaps) // Empty in the first request.
 	return c
 }
 

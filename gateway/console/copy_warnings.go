@@ -56,7 +56,7 @@ func (c *Console) copyWarningsView(ctx context.Context, r *http.Request, p *page
 	to := cmp.Or(p.Params.Get("to"), p.Params.Get("destination"))
 	warnings := c.warnOfCopies(ctx, r, operator.Copies{To: to, Origins: origins, Replay: p.Params.Has("replay_since"), Since: since})
 	if to == "" && p.Params.Has("destination") { // Only the form of a move task has this field, and it has no preview.
-		stranded := c.countMessages(r, admin.MessageQuery{}, "", func(page *admin.MessageList, m *operator.Message) bool {
+		stranded := c.countMessages(r.Context(), queueName(r), admin.MessageQuery{}, "", func(page *admin.MessageList, m *operator.Message) bool {
 			return !isDeadLetter(*m) || slices.Contains(page.InvalidSources, m.DeadLetterSource)
 		})
 		if stranded != "" {

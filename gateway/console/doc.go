@@ -5,9 +5,10 @@
 // action, or a call of admin.Editor.
 //
 // An action reads its form through an input, which collects the problems of all fields. A field that shows a stored value
-// has a hidden twin with that value, so that the action changes only what the user has edited. static/forms.js shows each
-// problem at its field, and sends the unsaved input of the other forms along, to restore it on the next page. htmx
-// posts a form and disables the page until the response. A broken connection leaves the page as it was.
+// has a hidden twin with that value, so that the action changes only what the user has edited. Only a checkbox answers
+// a question. static/forms.js shows each problem and checkbox at its field, and sends the unsaved input of the other forms
+// along, to restore it on the next page. htmx posts a form and disables the page until the response.
+// A broken connection leaves the page as it was.
 //
 // Long searches and bulk actions run in steps, each of which is a request that carries the progress. A confirmation
 // page stores the positions of the messages that it counts in its form, and the action applies only to those

@@ -71,7 +71,10 @@ func (p *page) run(r *http.Request, do action, form input) string {
 		return withParameter(next, "done", done)
 	}
 
-	err = atField(err, form.Values)
+	p.Refused = errors.Is(err, admin.ErrInvalidQuery) || errors.Is(err, admin.ErrNoQueue)
+	if !form.Has(fieldProgress) { // A change that has begun has no fields.
+		err = atField(err, form.Values)
+	}
 	p.Problems, _ = errors.AsType[problems](err)
 	p.status = http.StatusBadRequest
 	p.Error = describe(err)

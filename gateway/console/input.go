@@ -1,6 +1,7 @@
 package console
 
 import (
+	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
 	"maps"
@@ -12,8 +13,12 @@ import (
 	"sqsgate/gateway/api"
 )
 
-// wasPrefix begins the name of a hidden field that holds the stored value with which a field was shown.
-const wasPrefix = "was."
+// These prefixes begin the names of the fields that accompany a field. No other name has a period.
+const (
+	wasPrefix     = "was."     // the stored value with which the field was shown
+	triedPrefix   = "tried."   // a value that the page has submitted before, and that may have been stored
+	replacePrefix = "replace." // the consent to replace a value that somebody else has stored
+)
 
 // problems says what is wrong with the fields of a form, by field name. The page shows each text at its field.
 type problems map[string]string
@@ -26,28 +31,34 @@ type input struct {
 	problems problems
 	// likely has problems that the action checks more thoroughly. They are reported only along with others.
 	likely problems
-	// questions say what valid values would lose. The user answers with a checkbox in consents, or by submitting again.
+	// questions say what valid values would lose. The user answers with the checkboxes in consents, which are by name.
 	questions problems
-	consents  map[string]*consent
+	consents  map[string]consent
 }
 
-// consent is a checkbox that accepts the consequences of one Value of a field.
+// consent is a checkbox that accepts the consequences of one Value of a Field.
 type consent struct {
-	Name, Label, Value string
-	Given              bool
+	Field, Name, Label, Value string
+	Given                     bool
 }
 
 func newInput(form url.Values) input {
-	return input{form, problems{}, problems{}, problems{}, map[string]*consent{}}
+	return input{form, problems{}, problems{}, problems{}, map[string]consent{}}
 }
 
 // ask rejects a field until the user ticks a checkbox. If the form is shown again, the checkbox stays ticked.
 func (in input) ask(field string, box consent, question string) {
+	box.Field = field
 	box.Given = in.Get(box.Name) == box.Value
-	in.consents[field] = &box
+	in.consents[box.Name] = box
 	if !box.Given {
 		in.questions[field] += " " + question
 	}
+}
+
+// askToReplace rejects a field until the user agrees to replace exactly the stored value.
+func (in input) askToReplace(field, stored, question string) {
+	in.ask(field, consent{Name: replacePrefix + field, Label: "Replace that value", Value: fmt.Sprintf("%x", sha256.Sum256([]byte(stored)))}, question)
 }
 
 // reject records a problem, unless the field has one already.
@@ -78,21 +89,26 @@ func (in input) err() error {
 
 func (in input) text(field string) string { return strings.TrimSpace(in.Get(field)) }
 
-// edited reports whether the user has changed a field. It rejects the field if its stored value has changed too, since
-// the form was shown. Submitting the form again then replaces that value. A field that the user has not changed gets the
-// stored value, in case the form is shown again.
+// edited reports whether the user has changed a field. It asks for consent if somebody else has changed the stored value
+// since the form was shown. It also updates the field and its twin, in case the form is shown again.
 func (in input) edited(field, stored string) bool {
 	was := in.text(wasPrefix + field)
-	if in.text(field) == was {
+	tried := in.Values[triedPrefix+field]
+	current := strings.TrimSpace(strings.ReplaceAll(stored, "\r\n", "\n"))
+	unchanged := in.text(field) == was
+	if unchanged && (len(tried) == 0 || current == was) {
 		in.Set(field, stored)
 		in.Set(wasPrefix+field, stored)
 		return false
 	}
 
-	stored = strings.TrimSpace(strings.ReplaceAll(stored, "\r\n", "\n"))
-	if in.Has(wasPrefix+field) && stored != was && stored != in.text(field) {
-		in.questions[field] = " Meanwhile, this was changed to “" + stored + "”. Save again to replace that value."
+	if !in.Has(wasPrefix+field) || current == was || current == in.text(field) || slices.Contains(tried, current) {
 		in.Set(wasPrefix+field, stored)
+		return true
+	}
+	in.askToReplace(field, current, "Meanwhile, this was changed to “"+current+"”.")
+	if unchanged { // The field must still count as edited.
+		in.Set(wasPrefix+field, tried[0])
 	}
 	return true
 }

@@ -40,8 +40,10 @@ type page struct {
 	form                  url.Values
 	// Problems belong to the failed form, and SearchProblems to the form that selects messages.
 	Problems, SearchProblems problems
-	// Consents has the checkboxes that answer the failed form's questions, by the field that they belong to.
-	Consents map[string]*consent
+	// Consents has the checkboxes that answer the failed form's questions.
+	Consents map[string]consent
+	// Refused means that the failed action cannot succeed if it is repeated.
+	Refused bool
 	// Drafts is the unsaved input of the page's other forms. Only forms.js reads it.
 	Drafts string
 	// Caution shows Notice as a warning, because the action may not have done what the user expects.
@@ -83,7 +85,7 @@ func (p *page) Unsaved() map[string]string {
 	entered := map[string]string{}
 	for field := range p.form {
 		value := p.form.Get(field)
-		if value != p.form.Get(wasPrefix+field) && !strings.HasPrefix(field, wasPrefix) && !slices.Contains(hidden, field) {
+		if value != p.form.Get(wasPrefix+field) && !strings.Contains(field, ".") && !slices.Contains(hidden, field) {
 			entered[field] = value
 		}
 	}

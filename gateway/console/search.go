@@ -61,15 +61,18 @@ func (c *Console) messagesOf(ctx context.Context, r *http.Request) pageSource {
 	}
 }
 
-// countMessages returns how many selected messages meet a condition, as in "3 messages", or "" for none. It returns
+// countMessages returns how many selected messages of a queue meet a condition, as in "3 messages", or "" for none. It returns
 // ifUnknown if the search ends early without finding one.
-func (c *Console) countMessages(r *http.Request, query admin.MessageQuery, ifUnknown string, meets func(*admin.MessageList, *operator.Message) bool) string {
-	ctx, cancel := context.WithTimeout(r.Context(), countTime)
+func (c *Console) countMessages(ctx context.Context, queue string, query admin.MessageQuery, ifUnknown string, meets func(*admin.MessageList, *operator.Message) bool) string {
+	ctx, cancel := context.WithTimeout(ctx, countTime)
 	defer cancel()
 	query.BodyLimit = 1
 	w := &admin.Walk{Query: query}
 	var n int64
-	for page, err := range w.Pages(c.messagesOf(ctx, r)) {
+	list := func(query admin.MessageQuery) (*admin.MessageList, error) {
+		return c.opts.Gateway.Messages(ctx, queue, query)
+	}
+	for page, err := range w.Pages(list) {
 		for i := 0; err == nil && i < len(page.Messages); i++ {
 			if meets(page, &page.Messages[i]) {
 				n++

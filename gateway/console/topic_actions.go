@@ -69,6 +69,7 @@ func (c *Console) setTopicPolicy(r *http.Request, form input) (string, error) {
 	if !form.edited("Policy", t.Attributes["Policy"]) {
 		return "", invalid("The policy was not changed.")
 	}
+	form.check("Policy", policyDefect(sns.Service, form.text("Policy")))
 	return "", c.callSNS(r, form, "SetTopicAttributes", url.Values{"AttributeName": {"Policy"}, "AttributeValue": {form.text("Policy")}})
 }
 

@@ -27,7 +27,7 @@ var errPlan = errors.New("it does not come from the preview of a replay")
 // ErrScattered means that a ReplayPlan cannot hold a selection without also covering matching messages that are still in
 // the queue. A replay would send those that a worker deletes meanwhile, and count them in place of missing ones.
 var ErrScattered = errors.New("the selected messages form more than 1000 separate ranges among matching messages that are still in the queue; " +
-	"replay shorter periods, or let the workers finish the older messages first")
+	"add the search conditions by which they were deleted, replay shorter periods, or let the workers finish the older messages first")
 
 // ReplayPlan restricts a replay, which resends deleted messages, to the messages that the user has previewed. It holds
 // their offset ranges. A message is resent only if it lies in a range and matches the user's filter. The catalog's

@@ -29,14 +29,26 @@
   for (const type of ["change", "htmx:after:settle", "pageshow"]) addEventListener(type, updateTicked);
 
   // A stopped search drops the step in flight, and repeats it when it is continued. A successful step removes #more.
-  const setStopped = (more, stopped, failed = false) => {
+  const setStopped = (more, stopped) => {
     more.classList.toggle("stopped", stopped);
     more.querySelector("button").textContent = stopped ? "Continue" : "Stop";
-    more.querySelector(".trouble").hidden = !failed;
+    more.querySelector(".note").hidden = true;
     htmx.trigger(more, stopped ? "htmx:abort" : "resume");
   };
   htmx.on("click", ({ target }) => target.matches("#more button") && setStopped(target.parentElement, !target.matches(".stopped *")));
-  htmx.on("htmx:finally:request", ({ target }) => target.matches?.("#more:not(.stopped)") && setStopped(target, true, true));
+
+  // A step that the gateway has refused would be refused again, so its reason replaces the progress.
+  htmx.on("htmx:finally:request", ({ target: more, detail: { ctx } }) => {
+    if (!more.matches?.("#more:not(.stopped)")) return;
+    setStopped(more, true);
+    const page = new DOMParser().parseFromString(ctx.text ?? "", "text/html");
+    const reason = [...page.querySelectorAll("#failure p, [role=alert]")].map((p) => p.textContent).join(" ");
+    const refused = reason && [400, 409].includes(ctx.response.status);
+    const textContent = refused ? reason : `The next step has failed. ${reason} Continue tries it again.`;
+    const note = Object.assign(more.querySelector(".note"), { textContent, role: "alert", hidden: false });
+    if (refused) more.replaceChildren(note);
+    note.focus();
+  });
 
   const live = () => htmx.find("#live");
   const button = htmx.find("#updates");

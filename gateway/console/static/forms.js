@@ -4,25 +4,38 @@
   const nameOf = (form) => form.elements.do?.value ?? form.getAttribute("id");
   const twinOf = (field) => field.form.elements["was." + field.name];
   const element = (tag, properties) => Object.assign(document.createElement(tag), properties);
+  const hidden = (name, value) => element("input", { type: "hidden", name, value });
   const reveal = (field) => field.closest("details")?.setAttribute("open", "");
   const busy = () => htmx.find("form.htmx-request");
   htmx.find("#unscripted").remove();
 
   // The defaults of a form that has failed are the user's input. A subscription's dialog is blank until it opens.
+  const blankOf = (field) => field.dataset.initial ?? field.options?.[0].value ?? "";
   const defaultOf = (field) => field.defaultValue ?? (field.querySelector("[selected]") ?? field.options[0]).value;
-  const initialOf = (field) => twinOf(field)?.value.replaceAll("\r\n", "\n") ?? (field.form.querySelector("[data-failed]") ? "" : defaultOf(field));
+  const initialOf = (field) => twinOf(field)?.value.replaceAll("\r\n", "\n") ?? (field.form.querySelector("[data-failed]") ? blankOf(field) : defaultOf(field));
   const editedIn = (parent) => [...parent.querySelectorAll("[name]:not(button, [type=hidden], [type=checkbox], [readonly], [name=confirm])")]
     .filter((field) => field.value !== initialOf(field) && field.form.elements.subscription?.value !== "");
 
-  // A draft is a form's name, a field's name and its value.
+  // A submitted value may have been stored, so typing the earlier value again is an edit too.
+  const noteTried = (form) => form.append(...editedIn(form).filter(twinOf).map(({ name, value }) => hidden("tried." + name, value)));
+  htmx.findAll("form:has([data-failed])").forEach(noteTried);
+
+  // A draft is a form's name, a field's name and its value. That of a ticked consent also has its field and its label.
   const draftsBeside = (submitted) => htmx.findAll("main form")
     .filter((form) => form !== submitted && nameOf(form) && editedIn(form).length)
-    .flatMap((form) => form.elements.subscription ? [form.elements.subscription, ...form.querySelectorAll("label [name]")] : editedIn(form))
+    .flatMap((form) => [...form.elements.subscription ? form.querySelectorAll("[name=subscription], label:not(.consent) [name]") : editedIn(form), ...form.querySelectorAll(".consent :checked")])
     .flatMap((field) => twinOf(field) ? [field, twinOf(field)] : [field])
-    .map((field) => [nameOf(field.form), field.name, field.value]);
+    .map((field) => [nameOf(field.form), field.name, field.value, field.parentElement.dataset.field, field.closest(".consent")?.textContent]);
 
-  for (const [formName, name, value] of JSON.parse(htmx.find("main").dataset.drafts ?? "[]")) {
+  for (const [formName, name, value, subject, label] of JSON.parse(htmx.find("main").dataset.drafts ?? "[]")) {
     const form = htmx.findAll("main form").find((other) => nameOf(other) === formName);
+    if (label) {
+      const consent = element("label", { className: "consent" });
+      consent.dataset.field = subject;
+      consent.append(element("input", { type: "checkbox", name, value, checked: true }), label);
+      form?.append(consent);
+      continue;
+    }
     const field = form?.elements[name];
     if (!field?.form) {
       if (!name.startsWith("was.")) htmx.find("#failure")?.append(element("p", { className: "value unsaved", textContent: `${name}: ${value}` }));
@@ -47,8 +60,10 @@
   updateHints();
   htmx.findAll("details.edited").forEach(reveal);
 
+  const fieldOf = (note) => note.parentElement.querySelector(`[name="${CSS.escape(note.dataset.field)}"]:not([type=hidden])`);
+  htmx.findAll(".consent").forEach((consent) => fieldOf(consent)?.closest(".attribute, label").after(consent));
   const placeProblems = () => htmx.findAll(".problem:not([id])").forEach((problem) => {
-    const field = problem.parentElement.querySelector(`[name="${CSS.escape(problem.dataset.field)}"]:not([type=hidden])`);
+    const field = fieldOf(problem);
     if (!field) return; // It may arrive with a later step of a search.
     problem.id = "problem-" + field.name;
     field.parentElement.append(problem);
@@ -56,18 +71,37 @@
     field.setAttribute("aria-describedby", `${problem.id} ${field.getAttribute("aria-describedby") ?? ""}`);
     reveal(field);
   });
-  placeProblems();
-  htmx.on("htmx:after:settle", placeProblems);
 
+  // Each response shows its first problem once, so that a live update does not take the focus.
+  const shown = new WeakSet();
+  const showProblem = () => {
+    placeProblems();
+    const part = htmx.find("dialog[open]") ?? document;
+    const first = part.querySelector("[aria-invalid]") ?? part.querySelector("[role=alert]:not(.unsent, #more *)");
+    if (!first || shown.has(first)) return;
+    shown.add(first);
+    (first.ariaInvalid ? first.parentElement : first).scrollIntoView({ block: "center" });
+    first.focus({ preventScroll: true });
+  };
+  htmx.find("dialog[data-open]")?.showModal();
+  showProblem();
+  htmx.on("htmx:after:settle", showProblem);
+
+  const clearProblems = (part) => {
+    for (const field of part.querySelectorAll("[aria-invalid]")) field.ariaInvalid = null;
+    for (const note of part.querySelectorAll(".problem, [role=alert], .consent:not(:has(:checked))")) note.remove();
+  };
   const discard = (form) => {
-    form.elements.do.removeAttribute("data-failed");
-    for (const field of editedIn(form)) field.value = initialOf(field);
-    for (const field of form.elements) field.ariaInvalid = null;
-    for (const note of form.querySelectorAll(".problem, .unsaved, [role=alert]")) note.remove();
+    for (const field of editedIn(form)) {
+      field.value = initialOf(field);
+      if (form.closest("dialog")) field.dispatchEvent(new Event("change")); // Warnings follow the destination.
+    }
+    clearProblems(form);
+    for (const rest of form.querySelectorAll(".unsaved, .consent, [name^='tried.'], [name=interrupted]")) rest.remove();
     form.closest("dialog")?.close();
   };
 
-  // Cancel discards a form's input, and Escape keeps it. All subscriptions share their dialogs.
+  // Cancel discards a form's input, and Escape keeps it, except for a typed confirmation. All subscriptions share their dialogs.
   htmx.on("click", ({ target }) => {
     if (target.matches("[data-close]") && !busy()) discard(target.closest("form"));
     if (!target.matches("[data-dialog]")) return;
@@ -79,12 +113,10 @@
       discard(form);
       for (const field of form.elements) field.value = fields.get(field.name.replace("was.", "")) ?? field.value;
     }
+    if (form.elements.confirm) form.elements.confirm.value = "";
     form.parentElement.showModal();
+    if (form.matches(":valid")) form.querySelector("h2").focus(); // In a field, a repeated Enter would submit the form.
   });
-  htmx.find("dialog[data-open]")?.showModal();
-  const firstProblem = htmx.find("[aria-invalid]") ?? htmx.find("[role=alert]");
-  firstProblem?.scrollIntoView({ block: "center" });
-  firstProblem?.focus({ preventScroll: true });
 
   // The browser asks before it leaves input or an unfinished change. leaving is the form that the next page takes over.
   let leaving = null;
@@ -123,6 +155,7 @@
     form.setAttribute("hx-disable", ":enabled:not(option, [name=stop])");
     htmx.ajax("POST", form.action, { source: form, event, fetch: send, values: drafts.length && { drafts: JSON.stringify(drafts) } });
   });
+  htmx.find("[data-continue] [name=stop]")?.focus();
   htmx.find("[data-continue]")?.requestSubmit();
   htmx.on("keydown", (event) => event.key === "Escape" && busy() && event.preventDefault());
   addEventListener("cancel", (event) => busy() && event.preventDefault(), { capture: true });
@@ -139,16 +172,20 @@
     }
     const fail = (text) => {
       form.elements.stop?.classList.remove("stopping");
+      clearProblems(form.closest("dialog, .card") ?? form);
+      htmx.find("main > [role=status]")?.remove();
       warn(form.closest("header") ?? form, text, status === 401).focus();
     };
     const page = new DOMParser().parseFromString(ctx.text ?? "", "text/html");
-    if (status === 401) return fail("Nothing was changed, because you are signed out.");
-    if (!request.sent || headers?.has("X-Console-Busy")) return fail("Nothing was changed, because the gateway is down or busy. Try again.");
-    if (status === 413) return fail("Nothing was changed, because the request was too large.");
-    if (status === 403) return fail(`Nothing was changed. ${page.querySelector("#failure p")?.textContent ?? "The request was not authorized."}`);
+    const nothing = form.matches("#progress, :has([name=interrupted])") ? "This attempt changed nothing" : "Nothing was changed";
+    if (status === 401) return fail(nothing + ", because you are signed out.");
+    if (!request.sent || headers?.has("X-Console-Busy")) return fail(nothing + ", because the gateway is down or busy. Try again.");
+    if (status === 413) return fail(nothing + ", because the request was too large.");
+    if (status === 403) return fail(`${nothing}. ${page.querySelector("#failure p")?.textContent ?? "The request was not authorized."}`);
     if (!page.querySelector("main > #alerts")) { // A proxy may have responded instead.
       const repeatable = nameOf(form) === "change";
-      if (repeatable) form.append(element("input", { type: "hidden", name: "interrupted", value: true }));
+      form.append(hidden("interrupted", true));
+      noteTried(form);
       return fail(`The connection was lost, so the outcome of the last request is unknown. ${repeatable ? "You can safely continue." : "Check it in a new tab before you submit again."}`);
     }
     const step = page.querySelector("[data-continue] > div");
@@ -156,9 +193,9 @@
       form.firstElementChild.replaceWith(step);
       return queueMicrotask(() => form.requestSubmit(form.querySelector(".stopping")));
     }
+    scrollTo(0, 0); // The new page's scripts can run before close returns, and scroll to a problem.
     document.open().write(ctx.text); // Unlike a swap, this loads the scripts that fit the page.
     document.close();
-    scrollTo(0, 0);
   });
 
   // A page from the back/forward cache would show old values, and edits that the user has abandoned or submitted.

@@ -96,7 +96,7 @@ func (c *editCommand) preview(ctx context.Context, streams Streams, action opera
 		return nil, err
 	}
 
-	preview := admin.NewPreview(action, queue)
+	preview := admin.NewPreview(action, queue, c.messages(ctx))
 	shown := 0
 	w := &admin.Walk{Query: c.query, Limit: int64(c.Limit), Pin: true}
 	w.Query.BodyLimit = sampleBytes
@@ -239,7 +239,7 @@ func (c *editCommand) ask(ctx context.Context, streams Streams, preview *admin.P
 	}
 
 	count := messageCount(int(preview.Affected()))
-	if preview.IsUpperBound() && preview.Affected() > 1 {
+	if preview.IsUpperBound() {
 		count = "up to " + count
 	}
 	question := action.Verb() + " " + count

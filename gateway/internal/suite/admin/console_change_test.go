@@ -115,7 +115,7 @@ func TestConsoleCountsAndHighlightsMatches(t *testing.T) {
 		}
 		s.WriteRecords("/local/q", 0, "writer", records...)
 		v := s.OpenConsole(console.Options{})
-		first := v.WantPage(http.StatusOK, "/ui/queues/q/messages?contains=%3C1%3E", "25 messages matched so far, with about 9 left to search.", `…éé`)
+		first := v.WantPage(http.StatusOK, "/ui/queues/q/messages?contains=%3C1%3E", "25 messages matched so far, with at most 9 left to search.", `…éé`)
 		if got := strings.Count(first, "<mark>&lt;1&gt;</mark>"); got != 3*25 { // the preview, JSON and text
 			t.Errorf("the page has %d highlighted matches", got)
 		}

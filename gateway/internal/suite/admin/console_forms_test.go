@@ -18,7 +18,7 @@ import (
 	"sqsgate/topicd"
 )
 
-var markedField = regexp.MustCompile(`data-field="([^"]*)">([^<]*)`)
+var markedField = regexp.MustCompile(`problem" data-field="([^"]*)">([^<]*)`)
 
 // problemsOf submits a form that must be rejected, and returns a line for each marked field.
 func problemsOf(v *teststack.Browser, path, fields string) string {
@@ -52,7 +52,7 @@ func TestConsoleMarksEachBadField(t *testing.T) {
 				"maxReceiveCount: Enter a whole number from 1 to 1,000.\nname: A queue named q exists already."},
 			{queue, "do=attributes&DelaySeconds=-1&VisibilityTimeout=43,200&RedriveAllowPolicy=x", "DelaySeconds: Enter a whole number from 0 to 900.\n" +
 				"RedriveAllowPolicy: Redrive allow policy is not a valid JSON map."},
-			{queue, "do=attributes&DelaySeconds=5&was.DelaySeconds=9", "DelaySeconds: Meanwhile, this was changed to “0”. Save again to replace that value."},
+			{queue, "do=attributes&DelaySeconds=5&was.DelaySeconds=9", "DelaySeconds: Meanwhile, this was changed to “0”."},
 			{queue, "do=attributes&YdbMinActivePartitions=200", "YdbMinActivePartitions: Enter a whole number from 1 to 100."},
 			{"/ui/queues/wide", "do=attributes&YdbMaxActivePartitions=1", "YdbMaxActivePartitions: The attributes are not valid: YdbMaxActivePartitions is below YdbMinActivePartitions."},
 			{"/ui/", "do=create&type=fifo&name=" + strings.Repeat("x", 80), "name: Use 1 to 80 letters, digits, hyphens and underscores, " +
@@ -73,7 +73,7 @@ func TestConsoleMarksEachBadField(t *testing.T) {
 			{topic, "do=subscribe&queue=f.fifo", "queue: FIFO SQS Queues can not be subscribed to standard SNS topics."},
 			{topic, "do=subscribe&queue=q&deadLetterQueue=q", "deadLetterQueue: The subscribed queue cannot be the dead-letter queue."},
 			{topic, "do=publish&body=x&Subject=" + strings.Repeat("x", 101), "Subject: Use at most 100 characters, without control characters."},
-			{topic, "do=policy&Policy=x", "Policy: Failed to parse JSON."},
+			{topic, "do=policy&Policy=x", "Policy: This is not valid JSON: invalid character 'x' looking for beginning of value."},
 		} {
 			if got := problemsOf(v, c.path, c.fields); got != c.want {
 				t.Errorf("%.100s marks\n%s\nwant\n%s", c.fields, got, c.want)
@@ -124,11 +124,32 @@ func TestConsoleAsksBeforeDeletedMessagesAreLost(t *testing.T) {
 			}
 		}
 
-		const both = "YdbTopicRetentionSeconds: Meanwhile, this was changed to “300”. Save again to replace that value. 1 message can be replayed now"
+		const both = "YdbTopicRetentionSeconds: Meanwhile, this was changed to “300”. 1 message can be replayed now"
 		if got := problemsOf(v, "/ui/queues/q", "do=attributes&YdbTopicRetentionSeconds=60&was.YdbTopicRetentionSeconds=900"); !strings.HasPrefix(got, both) {
 			t.Errorf("got %q, want %q", got, both)
 		}
 		v.Post("/ui/queues/q", "do", "attributes", "YdbTopicRetentionSeconds", "60", "erase", "60")
+	})
+}
+
+func TestConsoleAsksForEachQueueOfTheTopic(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		u := s.CreateQueue("ev", nil)
+		s.CreateQueue("ev@live", object{"MessageRetentionPeriod": "60"})
+		s.Send(u, "deleted")
+		s.WantDrained("ev", "deleted")
+		testcheck.Elapse(200 * time.Second)
+		v := s.OpenConsole(console.Options{})
+
+		const want = "YdbTopicRetentionSeconds: The queue ev has the same topic. 1 message can be replayed now, but not with a period of 1 min."
+		if got := problemsOf(v, "/ui/queues/ev@live", "do=attributes&YdbTopicRetentionSeconds=60"); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+
+		// A queue's own period does not apply to the others.
+		v.Post("/ui/queues/ev@live", "do", "attributes", "MessageRetentionPeriod", "120")
+		v.Post("/ui/queues/ev@live", "do", "attributes", "MessageRetentionPeriod", "60")
 	})
 }
 

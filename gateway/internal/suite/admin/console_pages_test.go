@@ -71,7 +71,8 @@ func TestConsoleGuardsAndAuditsChanges(t *testing.T) {
 	v.WantPage(http.StatusOK, "/ui/queues/q/messages.jsonl?contains=hush", "hush")
 	v.Request(http.StatusSeeOther, "/ui/topics", url.Values{"do": {"create-topic"}, "name": {"t"}, "csrf": create["csrf"]})
 	v.Request(http.StatusSeeOther, "/ui/topics/t", url.Values{"do": {"publish"}, "body": {"hush"}, "csrf": create["csrf"]})
-	v.Request(http.StatusBadRequest, "/ui/topics/t", url.Values{"do": {"policy"}, "Policy": {"hush"}, "csrf": create["csrf"]})
+	tooLarge := `{"Id":"` + strings.Repeat("hush", 10_000) + `","Statement":[{"Effect":"Allow","Principal":"*","Action":"sns:Publish","Resource":"*"}]}`
+	v.Request(http.StatusBadRequest, "/ui/topics/t", url.Values{"do": {"policy"}, "Policy": {tooLarge}, "csrf": create["csrf"]})
 
 	records := teststack.AuditRecords(t, log, path)
 	var got []string

@@ -144,7 +144,7 @@ func TestReplayDeadlinesCountFromTheRestore(t *testing.T) {
 
 		described := r.DescribeQueue("q")
 		for _, queue := range []*admin.Queue{&described, {}} { // The second does not tell its topic's retention period.
-			preview := admin.NewPreview(operator.Action{}, queue)
+			preview := admin.NewPreview(operator.Action{}, queue, nil)
 			testcheck.Must(t, preview.Add(new(r.PeekMessages("q/messages"))))
 			if until := time.UnixMilli(preview.ReplayableUntil); preview.Unreplayable != 0 || until.Sub(deadline).Abs() > 5*time.Second {
 				t.Errorf("%d messages cannot be replayed, and the others until %v; want 0 and %v", preview.Unreplayable, until, deadline)
