@@ -44,11 +44,13 @@ var (
 	readingRoutes    = []string{
 		"GET /ui/", "POST /api/backup", "GET /api/queues/q/messages", "GET /api/queues/q/blocked-groups",
 		"GET /api/queues/q/replays", "GET /api/queues/q/replay-preview?all=true", "GET /api/queues/q/redrive-warnings",
+		"GET /api/queues/q/readers", "GET /api/queues/q/readers/peek?reader=r", "GET /api/queues/q/readers/skip?reader=r",
 	}
 	changingRoutes = []string{
 		"POST /api/queues/q/messages/delete?all=true", "POST /api/queues/q/messages/redrive?all=true",
 		"POST /api/queues/q/messages/release?all=true", "POST /api/queues/q/replays?all=true",
 		"DELETE /api/queues/q/replays/1", "POST /api/reset",
+		"POST /api/queues/q/readers/seek?reader=r", "POST /api/queues/q/readers/skip?reader=r", "POST /api/queues/q/readers/drop?reader=r",
 	}
 )
 

@@ -34,6 +34,7 @@ var (
 type Queues interface {
 	Peeker
 	Editor
+	ReaderEditor
 	// List returns the queues that have the prefix and sort after the given name, in order and up to limit. The second
 	// result explains why the list may be stale. List may return ErrNotReady.
 	List(ctx context.Context, prefix, after string, limit int) (list []QueueEntry, problem string, err error)
@@ -69,6 +70,7 @@ func (a *queueAPI) register(r *mux.Router) {
 	r.HandleFunc("/api/queues", a.serve(a.list))
 	r.HandleFunc("/api/queues/{name:.+}/{list:messages|blocked-groups}", a.serve(a.read(a.peek)))
 	a.registerEdits(r)
+	a.registerReaders(r)
 	r.HandleFunc("/api/queues/{name:.*}", a.serve(a.describe))
 	r.HandleFunc("/api/gateways", a.serve(a.gateways))
 	r.HandleFunc("/api/backup", a.backup).Methods(http.MethodPost)

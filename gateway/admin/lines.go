@@ -5,13 +5,12 @@ import (
 	"encoding/json"
 	"io"
 
-	"sqsgate/gateway/operator"
 	"sqsgate/internal/human"
 )
 
 // WriteLines writes each entry as one line of JSON. It escapes the characters that a terminal would not
 // display as they are.
-func WriteLines[T operator.Message | BlockedGroup](w io.Writer, list []T) error {
+func WriteLines[T any](w io.Writer, list []T) error {
 	var out bytes.Buffer
 	encoder := json.NewEncoder(&out)
 	encoder.SetEscapeHTML(false)

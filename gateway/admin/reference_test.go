@@ -45,6 +45,8 @@ var sections = []section{
 	{"Preview of a replay", "`GET /api/queues/NAME/replay-preview` returns it.", reflect.TypeFor[ReplayPreview]()},
 	{"Replay", "`POST /api/queues/NAME/replays` and `DELETE /api/queues/NAME/replays/ID` return it.", reflect.TypeFor[Replay]()},
 	{"List of replays", "`GET /api/queues/NAME/replays` returns it.", reflect.TypeFor[ReplayList]()},
+	{"List of readers", "`GET /api/queues/NAME/readers` returns it.", reflect.TypeFor[ReaderList]()},
+	{"Action on a reader", "`/api/queues/NAME/readers/ACTION` returns it.", reflect.TypeFor[ReaderResult]()},
 	{"List of SNS topics", "`GET /api/topics` returns it.", reflect.TypeFor[topicList]()},
 	{"SNS topic", "`GET /api/topics/NAME` returns it.", reflect.TypeFor[topicDescription]()},
 	{"List of gateways", "`GET /api/gateways` returns it.", reflect.TypeFor[GatewayList]()},

@@ -54,6 +54,7 @@ type page struct {
 	Queue       *admin.Queue // nil unless the page belongs to a queue
 	ReceiveOnly bool         // Queue accepts no sends
 	Deletes     string       // what DeleteQueue would remove; see deletionOf
+	Readers     topicReaders // of the topic of Queue
 	Doubt       string       // why the consumer may belong to another application
 	BadPolicy   error        // the defect of the queue's or topic's stored Policy
 	Data        any          // specific to each page

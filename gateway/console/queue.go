@@ -69,6 +69,7 @@ func (c *Console) ofQueue(show view) view {
 			p.Doubt = c.doubtAbout(ctx, &q)
 			p.Deletes = c.deletionOf(ctx, p.Queue.Name, p.Doubt)
 		}
+		p.Readers = c.readersOf(ctx, r, p)
 		return show(ctx, r, p)
 	}
 }

@@ -68,9 +68,7 @@ func selectedAction(line *kong.Context) operator.Action {
 type confirmedSelection struct {
 	selection
 	All bool `help:"Select every message. Required if no other flag selects any."`
-	Yes bool `short:"y" help:"Do not show a sample, and do not ask."`
-
-	yesFromVariable bool
+	consent
 }
 
 // parse also rejects an empty selection.

@@ -162,7 +162,7 @@ func (c *PeekCommand) checkExport(streams Streams, truncated truncations) error 
 }
 
 // printList prints the entries of a page as lines of JSON, or else with printEntry.
-func printList[T operator.Message | admin.BlockedGroup](to io.Writer, asJSON bool, list []T, printEntry func(*bytes.Buffer, *T)) error {
+func printList[T any](to io.Writer, asJSON bool, list []T, printEntry func(*bytes.Buffer, *T)) error {
 	if asJSON {
 		return admin.WriteLines(to, list)
 	}

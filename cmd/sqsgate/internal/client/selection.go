@@ -16,10 +16,15 @@ import (
 	"sqsgate/gateway/admin"
 )
 
+// queueTarget holds the arguments of a command for one queue.
+type queueTarget struct {
+	AdminPort
+	Queue string `arg:"" help:"Name of the queue."`
+}
+
 // selection holds the queue and the flags that select its messages.
 type selection struct {
-	AdminPort
-	Queue      string   `arg:"" help:"Name of the queue."`
+	queueTarget
 	Contains   string   `placeholder:"TEXT" help:"Select messages whose decompressed body contains this text."`
 	Filter     string   `placeholder:"POLICY" help:"Select messages whose JSON body matches this SNS filter policy."`
 	Attributes []string `name:"attribute" sep:"none" placeholder:"NAME=VALUE" help:"Select messages with this message attribute; repeatable."`
@@ -52,12 +57,12 @@ func (c *selection) parse() (err error) {
 	return nil
 }
 
-func (c *selection) path(route string) string {
+func (c *queueTarget) path(route string) string {
 	return "/api/queues/" + url.PathEscape(c.Queue) + "/" + route
 }
 
 // request sends a request for a route of the queue, and decodes the response.
-func (c *selection) request[R any](ctx context.Context, method, route string, values url.Values) (*R, error) {
+func (c *queueTarget) request[R any](ctx context.Context, method, route string, values url.Values) (*R, error) {
 	response := new(R)
 	if err := c.call(ctx, method, c.path(route)+"?"+values.Encode(), response); err != nil {
 		return nil, err

@@ -45,16 +45,23 @@ func isEmpty(value any) bool {
 	return value == "" || slices.Contains(list, "")
 }
 
+// consent holds the flag of a command that asks before it changes something.
+type consent struct {
+	Yes bool `short:"y" help:"Do not show a preview, and do not ask."`
+
+	yesFromVariable bool
+}
+
 // AfterApply is called by the parser. It notes whether --yes has come from its variable.
-func (c *confirmedSelection) AfterApply(line *kong.Context) error {
+func (c *consent) AfterApply(line *kong.Context) error {
 	c.yesFromVariable = slices.ContainsFunc(line.Path, func(p *kong.Path) bool {
 		return p.Resolved && p.Flag != nil && p.Flag.Name == "yes"
 	})
 	return nil
 }
 
-// asks reports whether the user is to confirm the selection. It says so if a variable prevents that.
-func (c *confirmedSelection) asks(streams Streams) bool {
+// asks reports whether the user is to confirm the change. It says so if a variable prevents that.
+func (c *consent) asks(streams Streams) bool {
 	if c.Yes && c.yesFromVariable {
 		_, _ = fmt.Fprintln(streams.Stderr, "SQSGATE_YES is set, so this command does not ask for confirmation.")
 	}

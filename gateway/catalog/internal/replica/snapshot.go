@@ -120,7 +120,7 @@ func (l *Log) snapshot(ctx context.Context) error {
 	l.metrics.snapshots.WithLabelValues("kept").Inc()
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
-	return l.server.Commit(ctx, l.topic, ConsumerName, whole.Upto)
+	return l.server.Commit(ctx, l.topic, ConsumerName, 0, whole.Upto)
 }
 
 func (l *Log) appendPart(ctx context.Context, r *Record) error {

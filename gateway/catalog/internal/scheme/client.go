@@ -101,16 +101,16 @@ func (c *Client) Committed(ctx context.Context, topic, consumer string) (offset 
 	return offset, err
 }
 
-// Commit sets the committed offset of partition 0 for the consumer.
-func (c *Client) Commit(ctx context.Context, topic, consumer string, offset int64) error {
+// Commit sets the committed offset of a partition for the consumer.
+func (c *Client) Commit(ctx context.Context, topic, consumer string, partition, offset int64) error {
 	err := Retry(ctx, func() error {
 		resp, err := c.topics.CommitOffset(ctx, &Ydb_Topic.CommitOffsetRequest{
-			Path: topic, Consumer: consumer, Offset: offset,
+			Path: topic, Consumer: consumer, PartitionId: partition, Offset: offset,
 		})
 		return ydb.Operation(resp.GetOperation(), err, nil)
 	})
 	if err != nil {
-		return fmt.Errorf("committing offset %d of %s: %w", offset, topic, err)
+		return fmt.Errorf("committing offset %d in partition %d of %s: %w", offset, partition, topic, err)
 	}
 	return nil
 }

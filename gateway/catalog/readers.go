@@ -1,0 +1,139 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog/internal/replica"
+	"sqsgate/internal/ydb"
+)
+
+// Readers gives an operator access to the Topic API readers of one topic. It is a snapshot for one request.
+type Readers struct {
+	// Queue is the queue whose topic this is. For a deleted queue, it only identifies the topic.
+	Queue Queue
+	// Names holds the readers' consumers, sorted. See Catalog.IsReader.
+	Names []string
+
+	catalog *Catalog
+	topic   *Ydb_Topic.DescribeTopicResult
+}
+
+// Readers returns the readers of a queue's topic. The queue may have been deleted, if a gateway has created the topic.
+// The call neither registers a queue nor adds a consumer. It returns the errors of Get.
+func (c *Catalog) Readers(ctx context.Context, name string) (*Readers, error) {
+	canonical, topic, consumer, err := c.names.Parse(name)
+	if err != nil {
+		return nil, ErrNotFound
+	}
+	t, err := c.server.Describe(ctx, topic)
+	if err != nil {
+		return nil, asUnavailable(err)
+	}
+
+	// Another gateway may have just made a queue of one of the consumers.
+	if err := c.log.SharedCatchUp(ctx); err != nil {
+		return nil, err
+	}
+	q, found := c.Cached(canonical)
+	if !found {
+		q = Queue{Name: canonical, Topic: topic, Consumer: consumer, TopicCreated: ydb.TopicID(t.GetSelf())}
+		q.FIFO = api.IsFIFOName(canonical)
+		q.IDSalt, found = c.log.KnownSalt(topic, q.TopicCreated)
+	}
+	if !found || checkTopic(&q, t) != nil {
+		return nil, ErrNotFound
+	}
+
+	names, err := c.readerNames(ctx, topic, t)
+	return &Readers{Queue: q, Names: names, catalog: c, topic: t}, err
+}
+
+// readerNames returns the sorted names of the readers of t, whose absolute path is topic.
+func (c *Catalog) readerNames(ctx context.Context, topic string, t *Ydb_Topic.DescribeTopicResult) (names []string, err error) {
+	for _, consumer := range t.GetConsumers() {
+		isReader, err := c.IsReader(ctx, topic, consumer)
+		if err != nil {
+			return nil, asUnavailable(err)
+		}
+		if isReader {
+			names = append(names, consumer.GetName())
+		}
+	}
+	slices.Sort(names)
+	return names, nil
+}
+
+// HasConsumer reports whether the topic has a consumer of this name, which need not be a reader's.
+func (r *Readers) HasConsumer(name string) bool { return ydb.ConsumerOf(r.topic, name) != nil }
+
+// KeepsTopic reports whether the topic stays only for this reader, so that Drop drops the topic too.
+func (r *Readers) KeepsTopic(reader string) bool {
+	log := r.catalog.log
+	salt, known := log.KnownSalt(r.Queue.Topic, r.Queue.TopicCreated)
+	own := known && provesOwnership(salt, r.topic)
+
+	hasConsumer := slices.ContainsFunc(r.topic.GetConsumers(), func(c *Ydb_Topic.Consumer) bool { return c.GetName() != reader })
+	hasQueue := slices.ContainsFunc(log.EntriesOn(r.Queue.Topic), func(e replica.Entry) bool { return e.Consumer != reader })
+	mayGetQueue := slices.ContainsFunc(log.Orphans(), func(f replica.Orphan) bool { return f.Topic == r.Queue.Topic && f.Restore })
+
+	// The topic's drop is announced under the name that the reader would have as a queue.
+	return own && !hasConsumer && !hasQueue && !mayGetQueue && replica.ValidPart(reader)
+}
+
+// Drop removes the consumer of one of r.Names, and reports whether the topic is gone too.
+func (r *Readers) Drop(ctx context.Context, reader string) (topicDropped bool, err error) {
+	c := r.catalog
+	name := c.names.Name(r.Queue.Topic) + "@" + reader
+	if lookedUp, found := c.log.Entry(name); found {
+		if _, err := c.deleter.unlist(ctx, lookedUp); err != nil && !errors.Is(err, ErrNotFound) {
+			return false, err
+		}
+	}
+
+	// Readers that are dropped at the same time still see each other, so the topic is checked again afterwards.
+	if !r.KeepsTopic(reader) {
+		r.topic, err = c.server.Alter(ctx, &Ydb_Topic.AlterTopicRequest{Path: r.Queue.Topic, DropConsumers: []string{reader}})
+		if ydb.Missing(err) { // An earlier attempt has lost its response.
+			r.topic, err = c.server.Describe(ctx, r.Queue.Topic)
+		}
+	}
+	if err == nil && r.KeepsTopic(reader) {
+		r.topic, err = r.dropTopic(ctx, name)
+	}
+	if err == nil && r.HasConsumer(reader) {
+		err = unavailable(fmt.Errorf("the consumer %s has not been dropped yet", reader))
+	}
+	return err == nil && r.topic == nil, err
+}
+
+// dropTopic drops the topic as the deletion of the named queue would, and describes what is left.
+func (r *Readers) dropTopic(ctx context.Context, name string) (*Ydb_Topic.DescribeTopicResult, error) {
+	e := replica.Entry{Name: name, Topic: r.Queue.Topic, IDSalt: r.Queue.IDSalt}
+	if err := r.catalog.deleter.discard(ctx, e, r.Queue.TopicCreated, false); err != nil {
+		return nil, err
+	}
+	return r.catalog.server.Describe(ctx, e.Topic)
+}
+
+// deleteAndNoteKeepers is deleter.deleteResolved, but also logs the readers for which a gateway's topic stays.
+func (c *Catalog) deleteAndNoteKeepers(ctx context.Context, e replica.Entry, last *ydb.Description, sparesTopic bool) (Queue, error) {
+	q, err := c.deleter.deleteResolved(ctx, e, last, sparesTopic)
+	if err != nil || !ownsTopic(&e, last.Topic) {
+		return q, err
+	}
+
+	names, _ := c.readerNames(ctx, e.Topic, last.Topic) // The queue is deleted all the same.
+	if len(names) > 0 {
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "the topic of a deleted queue stays for its Topic API readers",
+			slog.String("queue", e.Name), slog.String("topic", e.Topic), slog.Any("readers", names),
+			slog.String("remedy", fmt.Sprintf("run 'sqsgate readers drop %s READER' for each reader that is no longer needed", e.Name)))
+	}
+	return q, nil
+}
