@@ -51,8 +51,8 @@ type assignment struct {
 	blocked   bool
 
 	// These fields are explained in flow.go.
-	overflowedAt time.Time
-	held, shed   bool
+	overflowedAt           time.Time
+	held, holdFailed, shed bool
 }
 
 func (a *assignment) memory() int64 { return int64(a.bytes) + int64(len(a.queue))*fetchedOverhead }
@@ -68,12 +68,18 @@ func (a *assignment) owesCommit() bool { return a.started && a.committed < a.fin
 // settled reports whether all messages in the buffer are finished and committed.
 func (a *assignment) settled() bool { return len(a.queue) == 0 && !a.owesCommit() }
 
+// complete reports whether the partition has split, and all its messages are committed.
+func (a *assignment) complete() bool { return a.ended && a.settled() }
+
 func (a *assignment) add(entries ...fetched) {
 	for i := range entries {
 		a.bytes += len(entries[i].encoded)
 		a.received = entries[i].offset + 1
 	}
-	a.queue = append(a.queue, entries...)
+	if len(a.queue) > 0 {
+		entries = append(a.queue, entries...)
+	}
+	a.queue = entries
 }
 
 // release frees the memory of entries that leave the queue.

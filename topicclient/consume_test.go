@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
 	"sqsgate/internal/retry"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicclient"
@@ -67,28 +65,6 @@ func TestConsumeKeepsTheOrderAcrossSplits(t *testing.T) {
 		}
 		e.close(r)
 		e.wantUnread(topicclient.ReaderOptions{})
-	})
-}
-
-// The server assigns the children of an empty partition without waiting for the reader to learn of that split.
-func TestConsumeKeepsTheOrderBeforeTheServerNamesAnAncestor(t *testing.T) {
-	t.Parallel()
-	inReaderProfiles(t, 1, func(t *testing.T, e events) {
-		e.write(0, "a", "b")
-		e.split(0)
-		e.split(1)
-		e.write(3, "c")
-		defer e.Control.Intercept(func(p topicd.Passing) topicd.Fault {
-			response, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
-			return topicd.Fault{Drop: slices.Contains(response.GetEndPartitionSession().GetChildPartitionIds(), 3)}
-		})()
-
-		var done tally
-		e.consume(e.open(topicclient.ReaderOptions{}), topicclient.ConsumeOptions{Handler: slowHandler(&done, time.Second), Batch: topicclient.BatchOptions{MaxMessages: 1}})
-		testcheck.Elapse(4 * time.Second)
-		if got := strings.Join(bodiesOf(done.all()), ""); got != "abc" {
-			t.Errorf("handled %q, want abc", got)
-		}
 	})
 }
 

@@ -44,18 +44,19 @@
 //
 // [OpenReader] returns a [Reader], which delivers the uncompressed body, the group and the attributes, for messages of both
 // APIs. [Reader.Batches] and [Reader.Messages] feed one loop, and [Reader.Consume] runs a handler on several partitions at
-// once. All three keep each group in order, and commit a message only when the application has finished it.
+// once. All three keep each group in order, and commit a message only when the application has finished it. A handler
+// can get past a message with [ErrBadMessage], and [Positions] lets an application store each message exactly once.
 //
 // To use the SDK's reader or listener yourself, start it with [ReaderDecoders] or [ListenerDecoders], and pass each message
 // to [Consumer.Decode].
 //
-// A redrive or a replay appends a copy of a message to the topic, and every consumer reads that copy. [Received] says
-// whether the copy is meant for another consumer, and whether yours may skip it.
+// A redrive or a replay appends a copy of a message to the topic. A Reader leaves it out if it has got the original. For the
+// SDK's reader, [Received] says whether the copy is meant for another consumer, and whether yours may skip it.
 //
 // # Goroutines
 //
 // An open Writer has one goroutine, two more for each session, and one for each partition with asynchronous messages. An
 // unused session ends after five minutes. [Writer.Close] waits for them all. A large call of Write compresses on all
-// CPUs. An open Reader has one goroutine that reads ahead, one that commits, and those of the SDK's reader.
+// CPUs. An open Reader has two for its read session, and one for each partition that waits to start or is being paused.
 // The package changes no process-wide state of other packages, and leaves the driver open.
 package topicclient

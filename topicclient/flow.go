@@ -116,10 +116,14 @@ func (s *session) holdBlockers(ctx context.Context, now time.Time) {
 			blockers = append(blockers, a)
 		}
 	}
+	s.startHold(ctx, blockers)
+}
+
+// startHold holds some partitions, unless another hold is running. The mutex is held.
+func (s *session) startHold(ctx context.Context, blockers []*assignment) {
 	if len(blockers) == 0 || s.flow.holding {
 		return
 	}
-
 	s.flow.holding = true
 	for _, a := range blockers {
 		a.held = true
@@ -153,14 +157,15 @@ func (s *session) hold(ctx context.Context, blockers []*assignment) {
 
 	if err != nil && ctx.Err() == nil {
 		if s.flow.warned.ShouldLog(err) {
-			s.warn("cannot pause slow partitions, so they delay the others", slog.Any("partitions", partitions), slog.Any("error", err))
+			s.warn("cannot pause partitions, so they may delay the others", slog.Any("partitions", partitions), slog.Any("error", err))
 		}
 		<-holding.Done()
 	}
 	s.inbox.update(func() {
 		s.flow.holding = false
 		for _, a := range blockers {
-			a.held = a.held && a.stopping
+			a.held = a.stopping
+			a.holdFailed = !a.stopping
 		}
 	})
 }

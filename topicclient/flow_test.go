@@ -205,7 +205,7 @@ func TestIgnoredHoldOnlyDelays(t *testing.T) {
 		testcheck.Elapse(7 * time.Minute)
 		stop()
 		done.wantEachOnce(t, 405)
-		if got := log.Count("cannot pause slow partitions", "has not asked"); got != 1 {
+		if got := log.Count("cannot pause partitions", "has not asked"); got != 1 {
 			t.Errorf("got %d warnings, want 1: %s", got, log)
 		}
 	})

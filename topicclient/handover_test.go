@@ -3,6 +3,8 @@ package topicclient_test
 import (
 	"context"
 	"errors"
+	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 
 	"sqsgate/internal/retry"
 	"sqsgate/internal/testing/testcheck"
+	topicapi "sqsgate/internal/ydb"
 	"sqsgate/topicclient"
 	"sqsgate/topicd"
 )
@@ -118,6 +121,42 @@ func TestHandoverOfAChildRepeatsNothing(t *testing.T) {
 		done.wantEachOnce(t, 31)
 		if got := r.Stats().Reconnects; got != 0 {
 			t.Errorf("got %d reconnects, want none", got)
+		}
+	})
+}
+
+// YDB would never store the commits of the child's first assignment.
+func TestChildIsAssignedAgainIfItsParentLeavesBeforeItsEnd(t *testing.T) {
+	t.Parallel()
+	inReaderProfiles(t, 1, func(t *testing.T, e events) {
+		e.write(0, "a")
+		e.split(0)
+		e.wantUnread(topicclient.ReaderOptions{}, "a")
+		e.write(1, "b")
+		var holds atomic.Int64
+		e.Control.OnReadSession(func(s topicd.ReadSessionEvent) {
+			if slices.ContainsFunc(s.Partitions, func(p topicd.NamedPartition) bool { return p.ID == 1 }) {
+				holds.Add(1)
+			}
+		})
+
+		l := newLedger(map[int64]int64{0: 1})
+		l.down.Store(true) // No partition can start.
+		r := e.open(l.options())
+		e.consume(r, topicclient.ConsumeOptions{Handler: l.handle})
+		testcheck.Elapse(time.Second)
+		other, err := topicapi.OpenCommitSession(t.Context(), e.Conn.Topics(), topicapi.CommitRequest{
+			Path: eventsTopic, Consumer: "analytics", Partitions: []int64{0}, Changed: func() {},
+		})
+		testcheck.Must(t, err)
+		defer other.Close()
+		testcheck.Elapse(time.Second)
+		l.down.Store(false)
+		testcheck.Elapse(5 * time.Second)
+		l.wantBodies(t, "b")
+		testcheck.Elapse(time.Minute)
+		if holds.Load() != 1 || r.Stats().Reconnects != 0 {
+			t.Errorf("got %d holds and the statistics %+v, want one hold in one session", holds.Load(), r.Stats())
 		}
 	})
 }

@@ -17,7 +17,7 @@ const describeInterval = time.Second
 
 // start is what a Reader must know before it reads a partition.
 type start struct {
-	ancestors []int64
+	ancestors []int64 // beginning with the parent
 	// consumer and readFrom are found for each assignment, because a seek can change them between two sessions.
 	consumer Consumer
 	readFrom int64 // in Unix milliseconds; earlier messages are committed, but not delivered

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -26,21 +27,26 @@ const (
 	fieldSeconds, fieldNanos = 1, 2 // of Timestamp
 )
 
-// fetchedOverhead is the memory of a buffered message besides its encoded form.
+// fetchedOverhead is the memory of a buffered message besides its encoded form, if it has an origin of its own.
 const fetchedOverhead = 100
 
 var errMalformed = errors.New("the server's response is malformed")
 
 // fetched is a message in the buffer. It shares no memory with its response, so finishing or discarding it frees its bytes.
 type fetched struct {
-	offset     int64
+	*origin
+	offset int64
+	// encoded is the MessageData. It is nil for the entry that stands for the last messages of a split partition if
+	// the server has not sent them, because they have expired or precede the consumer's start time.
+	encoded []byte
+}
+
+// origin is what the messages of one Batch have in common.
+type origin struct {
 	writtenAt  int64 // Unix milliseconds
 	arrived    time.Time
 	codec      int32
 	producerID string
-	// encoded is the MessageData. It is nil for the entry that stands for the last messages of a split partition if
-	// the server has not sent them, because they have expired or precede the consumer's start time.
-	encoded []byte
 }
 
 // readResponse has the messages of one response.
@@ -72,29 +78,31 @@ func cutReadResponse(message []byte) (response readResponse, rest []byte, err er
 
 // appendPartition appends the messages of a PartitionData.
 func appendPartition(entries []fetched, data []byte, err *error) []fetched {
-	shared := fetched{arrived: time.Now()}
+	previous := origin{arrived: time.Now()}
 	for batch := (fields{rest: data}); batch.next(err); {
 		if batch.number != fieldBatches {
 			continue
 		}
-		shared.setBatch(batch.bytes, err)
+		shared := new(previous)
+		entries = slices.Grow(entries, shared.set(batch.bytes, err))
+		previous = *shared
 		for f := (fields{rest: batch.bytes}); f.next(err); {
 			if f.number == fieldMessageData {
-				shared.offset = varintField(f.bytes, fieldOffset)
-				shared.encoded = bytes.Clone(f.bytes)
-				entries = append(entries, shared)
+				entries = append(entries, fetched{origin: shared, offset: varintField(f.bytes, fieldOffset), encoded: bytes.Clone(f.bytes)})
 			}
 		}
 	}
 	return entries
 }
 
-// setBatch sets the fields that the messages of a Batch have in common.
-func (e *fetched) setBatch(batch []byte, err *error) {
+// set takes the fields of a Batch, and returns the number of its messages.
+func (o *origin) set(batch []byte, err *error) (count int) {
 	var producerID, writtenAt []byte
 	var number int32
 	for f := (fields{rest: batch}); f.next(err); {
 		switch f.number {
+		case fieldMessageData:
+			count++
 		case fieldProducerID:
 			producerID = f.bytes
 		case fieldCodec:
@@ -103,9 +111,10 @@ func (e *fetched) setBatch(batch []byte, err *error) {
 			writtenAt = f.bytes
 		}
 	}
-	setText(&e.producerID, producerID)
-	e.codec = cmp.Or(number, codec.Raw) // Some versions of YDB return 0 for a record that was stored without a codec.
-	e.writtenAt = time.Unix(varintField(writtenAt, fieldSeconds), varintField(writtenAt, fieldNanos)).UnixMilli()
+	setText(&o.producerID, producerID)
+	o.codec = cmp.Or(number, codec.Raw) // Some versions of YDB return 0 for a record that was stored without a codec.
+	o.writtenAt = time.Unix(varintField(writtenAt, fieldSeconds), varintField(writtenAt, fieldNanos)).UnixMilli()
+	return count
 }
 
 // unpack fills a record, whose memory it reuses, and returns the message's sequence number. The record aliases e.

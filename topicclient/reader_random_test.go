@@ -44,7 +44,7 @@ func TestReadersUnderRandomFaults(t *testing.T) {
 	profiles := append(topicd.Profiles(), "")
 	for seed := range *readerSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			opts := topicd.Options{Profile: profiles[(seed+seed/24)%len(profiles)], FS: slowDisk(20 * time.Millisecond), Latency: 5 * time.Millisecond}
+			opts := topicd.Options{Profile: profiles[(seed+seed/24)%len(profiles)], Latency: 20 * time.Millisecond}
 			runEvents(t, opts, 4, func(t *testing.T, e events) {
 				g := &readerGroup{
 					events: e, random: rand.New(rand.NewPCG(uint64(seed), 0)), history: testfault.RecordEvents(t), hits: &hits,

@@ -50,7 +50,7 @@ func (r *Reader) Stats() ReaderStats {
 	s.Reconnects = max(0, in.sessions-1)
 	for _, a := range in.assigned {
 		s.BufferedBytes += a.memory()
-		if !a.ended || !a.settled() {
+		if !a.complete() {
 			s.Partitions++
 		}
 		if len(a.queue) > 0 {

@@ -34,6 +34,9 @@ type session struct {
 	fail   context.CancelCauseFunc
 	byID   map[int64]*assignment
 	flow   flow
+	// lastID is that of the newest assignment. leftAt has its value when a partition left before it had ended; see orphaned.
+	lastID int64
+	leftAt map[int64]int64
 	// graph describes the partitions, and offsets also their commits, for which every tablet must respond.
 	graph, offsets *describer
 }
@@ -45,18 +48,17 @@ func (r *Reader) run(ctx context.Context) error {
 	for {
 		began := time.Now()
 		err := r.serve(ctx)
-		if time.Since(began) >= healthyAfter {
+		healthy := time.Since(began) >= healthyAfter
+		if healthy {
 			loop.Succeeded()
 			rejections = 0
 		}
 		if errors.Is(err, ErrDriverClosed) || (rejected(err) && rejections == maxRejections) {
 			return err
 		}
-		if rejected(err) {
+		if rejected(err) && !healthy {
 			rejections++
-			if r.Stats().Reconnects == 0 && time.Since(began) < healthyAfter {
-				err = nil // That is normal for a new consumer.
-			}
+			err = nil // It is normal for a new consumer, and is returned if it lasts.
 		}
 		if !loop.Failed(ctx, err, nil) {
 			return ctx.Err()
@@ -80,7 +82,8 @@ func (r *Reader) serve(ctx context.Context) error {
 		return err
 	}
 	s := &session{
-		Reader: r, stream: stream, fail: fail, byID: map[int64]*assignment{}, flow: flow{shedTo: map[int64]int64{}},
+		Reader: r, stream: stream, fail: fail, byID: map[int64]*assignment{}, leftAt: map[int64]int64{},
+		flow:  flow{shedTo: map[int64]int64{}},
 		graph: r.newDescriber(""), offsets: r.newDescriber(r.consumer.Name),
 	}
 	r.inbox.update(func() { r.inbox.sessions++ })
@@ -153,6 +156,7 @@ func (s *session) noteResponse(ctx context.Context, response *fromServer) {
 		}
 		a.ctx, a.cancel = context.WithCancel(ctx)
 		s.byID[a.id] = a
+		s.lastID = a.id
 		s.inbox.assigned = append(s.inbox.assigned, a)
 		s.goroutines.Go(func() { s.prepare(a, start.GetPartitionOffsets().GetEnd()) })
 	}
@@ -173,14 +177,14 @@ func (s *session) noteResponse(ctx context.Context, response *fromServer) {
 	if status := response.GetPartitionSessionStatusResponse(); status != nil {
 		end := status.GetPartitionOffsets().GetEnd()
 		if a := s.byID[status.GetPartitionSessionId()]; a != nil && a.ended && !a.stopping && a.received < end {
-			a.add(fetched{offset: end - 1, writtenAt: time.Now().UnixMilli()})
+			a.add(fetched{offset: end - 1, origin: &origin{writtenAt: time.Now().UnixMilli()}})
 		}
 	}
 
 	for _, commit := range response.GetCommitOffsetResponse().GetPartitionsCommittedOffsets() {
 		if a := s.byID[commit.GetPartitionSessionId()]; a != nil {
 			a.committed = max(a.committed, commit.GetCommittedOffset())
-			if a.ended && a.settled() {
+			if a.complete() {
 				s.offsets.hurry.send() // Its children may be waiting.
 			}
 		}
@@ -189,6 +193,9 @@ func (s *session) noteResponse(ctx context.Context, response *fromServer) {
 
 // drop forgets an assignment. The mutex is held.
 func (s *session) drop(a *assignment) {
+	if !a.complete() {
+		s.leftAt[a.partition] = s.lastID
+	}
 	delete(s.byID, a.id)
 	s.inbox.drop(a)
 }
@@ -200,14 +207,17 @@ func (s *session) plan(ctx context.Context) (requests []*fromClient, wait time.D
 	defer in.mu.Unlock()
 	now := time.Now()
 	wait = forever
-	var commits, stopped []*assignment
+	var commits, stopped, orphans []*assignment
 	for _, a := range in.assigned {
 		s.trim(now, a)
+		ready := a.prepared && !a.started && !a.held && !s.worksOnAncestor(a)
 		switch {
 		case a.stopping && a.settled(): // YDB would discard a commit that still waits.
 			requests = append(requests, stopResponse(a))
 			stopped = append(stopped, a)
-		case a.prepared && !a.started && !s.worksOnAncestor(a):
+		case ready && s.orphaned(a):
+			orphans = append(orphans, a)
+		case ready:
 			requests = append(requests, startResponse(a))
 			a.started = true
 		case a.ended && !a.endAsked:
@@ -232,6 +242,7 @@ func (s *session) plan(ctx context.Context) (requests []*fromClient, wait time.D
 		s.drop(a)
 		in.notify()
 	}
+	s.startHold(ctx, orphans)
 	if len(commits) > 0 {
 		requests = append(requests, commitRequest(commits))
 	}
@@ -241,9 +252,22 @@ func (s *session) plan(ctx context.Context) (requests []*fromClient, wait time.D
 	return requests, wait
 }
 
-// worksOnAncestor reports whether the Reader has unfinished messages of an ancestor. The server counts them as finished
-// once they have expired. The mutex is held.
+// worksOnAncestor reports whether the Reader has yet to finish an ancestor. A description does not show that if its
+// messages have expired. The mutex is held.
 func (s *session) worksOnAncestor(a *assignment) bool {
 	return slices.ContainsFunc(a.ancestors, func(partition int64) bool { return s.inbox.busy[partition] }) ||
-		s.inbox.has(func(other *assignment) bool { return !other.settled() && slices.Contains(a.ancestors, other.partition) })
+		s.inbox.has(func(other *assignment) bool {
+			return !other.complete() && slices.Contains(a.ancestors, other.partition)
+		})
+}
+
+// orphaned reports whether a partition needs a new assignment, which a hold brings about. From YDB 25.1, its commits wait
+// until the session has seen its parent end, and they keep waiting if the parent leaves first (NotifyChildren in
+// read_session_actor.cpp). If the hold fails, commitTimeout ends that wait. The mutex is held.
+func (s *session) orphaned(a *assignment) bool {
+	if len(a.ancestors) == 0 || a.holdFailed {
+		return false
+	}
+	lastID, left := s.leftAt[a.ancestors[0]]
+	return left && lastID >= a.id
 }

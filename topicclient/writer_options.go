@@ -28,7 +28,8 @@ type WriterOptions struct {
 	// MaxSessions limits the write sessions of all Writers on the Driver together. Beyond it, partitions take turns,
 	// which adds round trips. Give all those Writers the same value. By default, the limit begins at 64, which leaves room
 	// for the application's own calls behind a proxy that allows 100 streams per connection. When it is reached, it doubles
-	// if a burst of DescribePath calls shows that the connection allows enough streams.
+	// if a burst of DescribePath calls shows that the connection allows enough streams. Behind such a proxy, that check delays
+	// other calls by about 200 ms, and is repeated at growing intervals of up to an hour.
 	MaxSessions int
 
 	// Logger receives the reasons for reconnections, and warnings about throttling and failed asynchronous messages. By

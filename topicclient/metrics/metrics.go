@@ -12,7 +12,9 @@ type collector struct {
 }
 
 // NewCollector returns the metrics of a Writer. They have the label "topic", so a registry accepts one collector for each
-// topic. Unregister the collector before you register that of another Writer for the same topic.
+// topic. Unregister the collector before you register that of another Writer for the same topic. Their names begin with
+// sqsgate_topicclient_, and end with messages_total (by outcome), written_bytes_total, throttled_total, reconnects_total,
+// buffered_bytes and sessions. [topicclient.WriterStats] explains them.
 func NewCollector(w *topicclient.Writer) prometheus.Collector {
 	topic := prometheus.Labels{"topic": w.Stats().Topic}
 	describe := func(name, help string, labels ...string) *prometheus.Desc {

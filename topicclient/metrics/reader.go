@@ -12,7 +12,9 @@ type readerCollector struct {
 }
 
 // NewReaderCollector returns the metrics of a Reader. They have the labels "topic" and "consumer", so a registry accepts
-// one collector for each such pair.
+// one collector for each such pair. Their names begin with sqsgate_topicclient_reader_, and end with messages_total (by
+// outcome), handled_bytes_total, failures_total, reconnects_total, partitions, blocked_partitions, buffered_bytes and
+// lag_seconds. [topicclient.ReaderStats] explains them.
 func NewReaderCollector(r *topicclient.Reader) prometheus.Collector {
 	s := r.Stats()
 	describe := func(name, help string, labels ...string) *prometheus.Desc {
