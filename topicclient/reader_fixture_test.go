@@ -182,7 +182,9 @@ func (e events) consume(r *topicclient.Reader, opts topicclient.ConsumeOptions) 
 	go func() { done <- r.Consume(ctx, opts) }()
 	stop = sync.OnceFunc(func() {
 		cancel()
-		testcheck.Must(e.t, <-done)
+		if err := <-done; err != nil {
+			e.t.Error(err) // OnceFunc would turn a fatal error into a panic.
+		}
 	})
 	e.t.Cleanup(stop)
 	return stop
