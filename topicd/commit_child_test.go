@@ -10,6 +10,8 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/testing/testcheck"
 )
 
 // eachProfile runs a test in virtual time under every profile and without one.
@@ -29,14 +31,20 @@ func commitsLike(profile Profile) Profile {
 	return cmp.Or(same[profile], profile)
 }
 
-// createLineage creates the topic "t" with the consumer "c", and splits its partition 0 into 1 and 2. The parent has
-// three messages, and child 1 has two.
-func (ts *testServer) createLineage(t *testing.T, control *Control) {
+// createSplittable creates the empty topic "t" with the consumer "c", and with settings that every profile allows.
+func (ts *testServer) createSplittable(t *testing.T) {
 	t.Helper()
 	wantStatus(t, Ydb.StatusIds_SUCCESS)(ts.client.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
 		Path: "t", Consumers: []*Ydb_Topic.Consumer{{Name: "c"}},
 		PartitioningSettings: &Ydb_Topic.PartitioningSettings{AutoPartitioningSettings: &Ydb_Topic.AutoPartitioningSettings{Strategy: scaleUp}},
 	}))
+}
+
+// createLineage creates the topic "t" with the consumer "c", and splits its partition 0 into 1 and 2. The parent has
+// three messages, and child 1 has two.
+func (ts *testServer) createLineage(t *testing.T, control *Control) {
+	t.Helper()
+	ts.createSplittable(t)
 	ts.fill(t, "t", 0, 3)
 	ts.splitAndDescribe(t, control, 0)
 	ts.fill(t, "t", 1, 2)
@@ -54,7 +62,7 @@ func (ts *testServer) splitAndDescribe(t *testing.T, control *Control, partition
 // offsets returns the committed offsets of "c" in "t" once the server is idle.
 func (ts *testServer) offsets(t *testing.T) (out []int64) {
 	t.Helper()
-	synctest.Wait()
+	testcheck.Elapse(transactionDelay)
 	for _, p := range ts.describeConsumer(t, "t", "c").GetPartitions() {
 		out = append(out, p.GetPartitionConsumerStats().GetCommittedOffset())
 	}
@@ -105,7 +113,7 @@ func (ts *testServer) holdPartitions(t *testing.T, parentFrom *int64, partitions
 
 func (h *holder) commitTo(partition, offset int64) {
 	h.commit(h.sessions[partition], 0, offset)
-	synctest.Wait()
+	testcheck.Elapse(transactionDelay)
 }
 
 func (h *holder) lastStatus() Ydb.StatusIds_StatusCode {

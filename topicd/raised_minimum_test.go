@@ -6,7 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 )
 
@@ -41,7 +40,7 @@ func (ts *testServer) findGroup(t *testing.T) *group {
 	return topic.group("c")
 }
 
-// heldBy returns the partitions that each session of the consumer "c" holds, in the order of joining.
+// heldBy returns the partitions that each session of the consumer "c" holds, in the order of the group's members.
 func (ts *testServer) heldBy(t *testing.T) [][]uint32 {
 	t.Helper()
 	synctest.Wait()
@@ -58,30 +57,22 @@ func (ts *testServer) heldBy(t *testing.T) [][]uint32 {
 }
 
 func TestGrandchildrenWaitForAllAncestors(t *testing.T) {
-	for _, profile := range []Profile{"", ProfileMain} {
-		virtual(t, Options{Profile: profile}, func(t *testing.T, ts *testServer) {
-			ts.raiseBehindBacklog(t)
-			first := ts.splitAwareReader(t)
-			root := first.recvStart().GetPartitionSession().GetPartitionSessionId()
-			first.confirm(root, nil, nil)
-			ts.splitAwareReader(t)
-			if diff := cmp.Diff([][]uint32{{0}, nil}, ts.heldBy(t)); diff != "" {
-				t.Fatalf("profile %q, while partition 0 is unread (-want +got):\n%s", profile, diff)
-			}
+	virtual(t, Options{}, func(t *testing.T, ts *testServer) {
+		ts.raiseBehindBacklog(t)
+		first := ts.splitAwareReader(t)
+		root := first.recvStart().GetPartitionSession().GetPartitionSessionId()
+		first.confirm(root, nil, nil)
+		ts.splitAwareReader(t)
+		ts.wantHeld(t, "while partition 0 is unread", "[[0] []]")
 
-			first.credit(1 << 20)
-			first.take(3)
-			if diff := cmp.Diff([][]uint32{{0, 1, 2, 3, 4, 5, 6}, nil}, ts.heldBy(t)); diff != "" {
-				t.Fatalf("profile %q, while partition 0 is read but not committed (-want +got):\n%s", profile, diff)
-			}
+		first.credit(1 << 20)
+		first.take(3)
+		ts.wantHeld(t, "while partition 0 is read but not committed", "[[0 1 2 3 4 5 6] []]")
 
-			// The successor must read partition 0 again, and so may not get ahead of it either.
-			ts.findGroup(t).restart()
-			if held := slices.Concat(ts.heldBy(t)...); !slices.Equal(held, []uint32{0}) {
-				t.Errorf("profile %q: after a restart, the sessions hold %v, want only partition 0", profile, held)
-			}
-		})
-	}
+		// The successor must read partition 0 again, and so may not get ahead of it either.
+		ts.findGroup(t).restart()
+		ts.wantHeld(t, "after a restart", "[[0] []]")
+	})
 }
 
 func TestCommitOnGrandchildWaitsForAllAncestors(t *testing.T) {

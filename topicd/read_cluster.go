@@ -131,6 +131,8 @@ func (s *readSession) finishRead(r *clusterRead) error {
 	}
 	ps.next.Store(r.next)
 	if r.data != nil {
+		batches := r.data.GetBatches()
+		ps.writtenMs = batches[len(batches)-1].GetWrittenAt().AsTime().UnixMilli()
 		if err := s.sendData(ps, r.data, r.msgs, r.size); err != nil {
 			return err
 		}

@@ -1,8 +1,10 @@
 package topicd
 
 import (
+	"cmp"
 	"context"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -76,13 +78,13 @@ type readEvent struct {
 type eventKind int
 
 const (
-	eventStart           eventKind = iota // the partition was assigned to the session
-	eventRelease                          // release the partition gracefully
-	eventStop                             // the partition was revoked
-	eventCommitted                        // an offset is durable
-	eventEnded                            // the partition was split: nothing will be added to it
-	eventAncestorChanged                  // an ancestor of the partition was read or committed to its end, or released
-	eventRead                             // a read that waited for the quota has run
+	eventStart       eventKind = iota // the partition was assigned to the session
+	eventRelease                      // release the partition gracefully
+	eventStop                         // the partition was revoked
+	eventCommitted                    // an offset is durable
+	eventEnded                        // the partition was split: nothing will be added to it
+	eventRetryCommit                  // an ancestor was read or committed to its end, or released; or the transaction is prepared
+	eventRead                         // a read that waited for the quota has run
 )
 
 func newReadSession(s *Server, consumer string) *readSession {
@@ -155,11 +157,20 @@ func saturatingAdd(a, b int64) int64 {
 	return a + b
 }
 
+// popReady returns the partition to read next, or nil. Partitions take turns, but YDB prefers the one with the oldest
+// write time, so a backlog starves the others. Source: TPartitionInfo in ydb/services/persqueue_v1/actors/read_session_actor.h.
 func (s *readSession) popReady() *partSession {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.ready) == 0 {
 		return nil
+	}
+	if s.srv.rules.cluster {
+		oldest := slices.MinFunc(s.ready, func(a, b *partSession) int {
+			return cmp.Or(cmp.Compare(a.writtenMs, b.writtenMs), cmp.Compare(a.id, b.id))
+		})
+		i := slices.Index(s.ready, oldest)
+		s.ready[0], s.ready[i] = oldest, s.ready[0]
 	}
 	ps := s.ready[0]
 	s.ready[0] = nil
@@ -245,6 +256,7 @@ func (s *readSession) handleEvent(ev readEvent) error {
 		}
 		s.parts[ps.id] = ps
 		ps.announced = true
+		ps.awaitsParent = s.holdsBusyParent(ps)
 		return s.send(&readFromServer{ServerMessage: &Ydb_Topic.StreamReadMessage_FromServer_StartPartitionSessionRequest{
 			StartPartitionSessionRequest: ps.start(),
 		}})
@@ -267,7 +279,7 @@ func (s *readSession) handleEvent(ev readEvent) error {
 		return s.finishRead(ev.read)
 	case eventEnded:
 		return s.finishEnded(ps)
-	case eventAncestorChanged:
+	case eventRetryCommit:
 		if s.parts[ps.id] != ps || !ps.started {
 			return nil
 		}
