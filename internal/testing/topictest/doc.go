@@ -12,6 +12,9 @@
 // A test that the server cannot exercise is skipped with a line that starts with "not tried:". Comments name the
 // files of YDB's source on which an expectation rests.
 //
+// The files retold*.go retell YDB's own tests, each under the name of its source. Those that force a split run only
+// against the embedded server, under the profiles of the versions that they hold for.
+//
 // The suite uses only the generated stubs, and asserts statuses but never their texts. Each test creates its own
 // topic or node and drops it at the end.
 package topictest

@@ -36,6 +36,10 @@ type Target struct {
 	Patience time.Duration
 	// LargeRequests is the number of requests of 4 MiB that fill a partition. Three complete a blob. The default is one.
 	LargeRequests int
+
+	// Only topicd has these.
+	controller controller
+	version    version
 }
 
 // Restarter restarts the tablet of a coordination node, which is away for the given time.
@@ -73,6 +77,7 @@ func groups(target Target) []testGroup {
 		{"rely", gatewayTests()},
 		{"size", sizeTests(cmp.Or(target.LargeRequests, 1))},
 		{"coordination", append(coordinationTests(), restartTests(target.Restarter)...)},
+		{"retold", retoldTests()},
 		{"changefeed", changefeedTests(target.Changefeed)},
 	}
 }
@@ -119,7 +124,10 @@ type subject struct {
 	topics Ydb_Topic_V1.TopicServiceClient
 	path   string
 
-	patience time.Duration // Target.Patience
+	// These come from the Target.
+	patience   time.Duration
+	controller controller
+	version    version
 }
 
 func newSubject(ctx context.Context, t *testing.T, target Target) *subject {
@@ -127,7 +135,7 @@ func newSubject(ctx context.Context, t *testing.T, target Target) *subject {
 	return &subject{
 		T: t, ctx: ctx, conn: target.Conn, topics: Ydb_Topic_V1.NewTopicServiceClient(target.Conn),
 		path:     strings.TrimRight(target.Database, "/") + "/" + target.Prefix + "topictest-" + rand.Text(),
-		patience: cmp.Or(target.Patience, time.Second),
+		patience: cmp.Or(target.Patience, time.Second), controller: target.controller, version: target.version,
 	}
 }
 

@@ -105,7 +105,7 @@ func targetOf(t *testing.T, s *testserver.Server, address string, dialing ...grp
 			t.Error(err)
 		}
 	})
-	return Target{Conn: conn, Database: "/local", Changefeed: feed, Restarter: control}
+	return Target{Conn: conn, Database: "/local", Changefeed: feed, Restarter: control, controller: control}
 }
 
 func TestCluster(t *testing.T) {

@@ -4,11 +4,9 @@ import (
 	"bytes"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-	"google.golang.org/protobuf/types/known/durationpb"
 )
 
 // createAuto creates a topic whose partitions split at 20 KiB/s over two seconds.
@@ -16,15 +14,7 @@ func (s *subject) createAuto(minActive int64) {
 	s.Helper()
 	s.create(func(r *Ydb_Topic.CreateTopicRequest) {
 		r.PartitionWriteSpeedBytesPerSecond = 1 << 20
-		r.PartitioningSettings = &Ydb_Topic.PartitioningSettings{
-			MinActivePartitions: minActive, MaxActivePartitions: minActive + 1,
-			AutoPartitioningSettings: &Ydb_Topic.AutoPartitioningSettings{
-				Strategy: Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP,
-				PartitionWriteSpeed: &Ydb_Topic.AutoPartitioningWriteSpeedStrategy{
-					StabilizationWindow: durationpb.New(2 * time.Second), UpUtilizationPercent: 2, DownUtilizationPercent: 1,
-				},
-			},
-		}
+		r.PartitioningSettings = eager(minActive, minActive+1)
 	})
 }
 

@@ -1,7 +1,6 @@
 package topictest
 
 import (
-	"crypto/rand"
 	"errors"
 	"io"
 
@@ -131,10 +130,5 @@ func (w *writer) ends(want Ydb.StatusIds_StatusCode) {
 // fill writes the messages 1 to n to partition 0 with a dedicated producer.
 func (s *subject) fill(n int) {
 	s.Helper()
-	w := s.producer(rand.Text())
-	msgs := make([]*outgoing, n)
-	for i := range msgs {
-		msgs[i] = msg(int64(i+1), "data")
-	}
-	w.write(msgs...)
+	s.put(n, 0)
 }
