@@ -73,12 +73,12 @@ type heldBackReports []int64
 
 func (r *heldBackReports) HeldBack(_ string, bytesPerSecond int64) { *r = append(*r, bytesPerSecond) }
 
-// YDB 26.1 delays sends above 500 deduplication IDs per second, so the gateway's own limit is never reached.
+// A server may delay sends above 500 deduplication IDs per second, so that the gateway's own limit is never reached.
 func TestServersMessageRateHoldsAPartitionBack(t *testing.T) {
 	const serverRate, senders, perCall, body, id = 500, 4, 50, 100, 8
 
 	synctest.Test(t, func(t *testing.T) {
-		topics := testserver.Start(t, topicd.Options{EnforceQuota: true}).Conn.Topics()
+		topics := testserver.Start(t, topicd.Options{Profile: topicd.ProfileMain, EnforceQuota: true}).Conn.Topics()
 		response, err := topics.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
 			Path: fifo.Path,
 			PartitioningSettings: &Ydb_Topic.PartitioningSettings{

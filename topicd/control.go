@@ -163,15 +163,15 @@ func (c *Control) RestartBalancer(path, consumer string) error {
 // RestartPartition ends the write sessions that named a partition, as a restart of its tablet does, and returns
 // their number. They end with UNAVAILABLE. If silently is set, their streams end without a status, as happens
 // when the restart coincides with the opening of a session. Readers are not affected. Under a profile,
-// the partition's last_write_time becomes the current time, and read_from may skip up to a second of its earlier
-// messages.
+// the partition's last_write_time becomes the current time, its counts of written and read bytes begin again, and
+// read_from may skip up to a second of its earlier messages.
 func (c *Control) RestartPartition(path string, partition int64, silently bool) int {
 	_, t, err := c.topic(path)
 	if err != nil {
 		return 0
 	}
 	if p := t.partition(partition); p != nil {
-		p.startedMs.Store(t.srv.now().UnixMilli())
+		p.restart()
 	}
 	var why error
 	if !silently {

@@ -42,7 +42,8 @@
 // A Profile selects the rules of one kind of cluster (profile.go). They decide what a description contains
 // (describe.go, describe_view.go), and how a commit treats the ancestors and descendants of its partition
 // (commit_child.go, rpc_commit_offset.go). Under a profile, a read returns whole blobs (read_cluster.go, blob.go) and
-// may wait for a quota, whose timer then runs it (read_quota.go). Without a profile, the server is more lenient
+// may wait for a quota, whose timer then runs it (read_quota.go). YDB's balancer then replaces the fair one
+// (balance_families.go, balance_progress.go). Without a profile, the server is more lenient
 // than any cluster. Released gateways depend on that, because they take a partition's parents from
 // DescribeConsumer.
 //

@@ -75,6 +75,10 @@ type rules struct {
 	childCommits         childCommits
 	relatives            relativeCommits
 
+	// dedupIDsPerSecond is how many messages with a deduplication ID a partition accepts per second, and in a burst.
+	// Source: WriteMessageDeduplicationIdPerSecond in ydb/core/protos/pqconfig.proto.
+	dedupIDsPerSecond int64
+
 	writeSpeeds []int64          // allowed bytes per second, ascending; nil = any
 	retentions  []retentionLimit // a topic must fit one of them; nil = any
 
@@ -112,11 +116,12 @@ func profiles() map[Profile]rules {
 	main.zeroMaximumIsMinimum = true // alter_topic.cpp
 	main.noLoginReasons = true
 	main.idleSessionsExpire = true
+	main.dedupIDsPerSecond = 500 // the lower of the two values in YDB's documentation
 
 	// YDB's pull request 49481 ends the incomplete descriptions in 26.3.
 	v261 := rules{
 		cluster: true, stableDescriptions: true, syncedDescriptions: true, splitHides: true, fixedChangefeeds: true,
-		childCommits: childCommitsHeld, relatives: relativesReset, unnamedSplits: true,
+		childCommits: childCommitsHeld, relatives: relativesReset, unnamedSplits: true, dedupIDsPerSecond: 1000,
 	}
 	v261.noLoginReasons = true // hide_authentication_failure_reasons, since YDB's pull request 38049
 

@@ -17,10 +17,6 @@ type quota struct {
 	last  time.Time // when the last request that had to wait passes
 }
 
-// dedupIDsPerSecond is how many messages with a deduplication ID a partition accepts per second, and in a burst.
-// Source: WriteMessageDeduplicationIdPerSecond in ydb/core/protos/pqconfig.proto.
-const dedupIDsPerSecond = 1000
-
 // take takes n bytes and returns how long their write must wait.
 func (q *quota) take(now time.Time, n, speed, burst int64) time.Duration {
 	q.mu.Lock()
@@ -74,7 +70,8 @@ func (p *partition) takeIDs(op *writeOp) time.Duration {
 	if !p.topic.srv.limitsIDs() {
 		return 0
 	}
-	return p.idQuota.take(time.Now(), op.contentIDs(), dedupIDsPerSecond, dedupIDsPerSecond)
+	rate := p.topic.srv.rules.dedupIDsPerSecond
+	return p.idQuota.take(time.Now(), op.contentIDs(), rate, rate)
 }
 
 // awaitThrottled delays the opening of a session until the partition's throttled writes have passed, because YDB puts

@@ -62,8 +62,8 @@ func TestBytesRead(t *testing.T) {
 }
 
 func TestDeduplicationIDQuota(t *testing.T) {
-	// Of four requests with 1,000 IDs each, one is the burst and one overdraws the quota.
-	for profile, want := range map[Profile]time.Duration{"": 0, Profile253: 0, ProfileNewest: 2 * time.Second} {
+	// Of four requests with 1,000 IDs each, one overdraws the quota. The burst is a second's worth.
+	for profile, want := range map[Profile]time.Duration{"": 0, Profile253: 0, ProfileNewest: 2 * time.Second, ProfileMain: 5 * time.Second} {
 		virtual(t, Options{Profile: profile, EnforceQuota: true}, func(t *testing.T, ts *testServer) {
 			ts.createTopic(t, "t", 1)
 			w := ts.mustWriter(t, "t", "p", 0)

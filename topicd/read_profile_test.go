@@ -35,6 +35,22 @@ func TestOldestPartitionIsServedFirst(t *testing.T) {
 	}
 }
 
+func TestRestartedPartitionForgetsItsByteCounts(t *testing.T) {
+	eachProfile(t, func(t *testing.T, ts *testServer, control *Control, profile Profile) {
+		ts.createLineage(t, control)
+		ts.holdPartitions(t, nil, 0).credit(1 << 20)
+		synctest.Wait()
+		control.RestartPartition("t", 0, false)
+
+		p := ts.describeConsumer(t, "t", "c").GetPartitions()[0]
+		written := p.GetPartitionStats().GetBytesWritten().GetPerDay()
+		read := p.GetPartitionConsumerStats().GetBytesRead().GetPerDay()
+		if kept := profile == ""; (written > 0) != kept || (read > 0) != kept {
+			t.Errorf("after a restart, %d bytes count as written and %d as read", written, read)
+		}
+	})
+}
+
 func TestCommitOfStartResponseIsNotAcknowledged(t *testing.T) {
 	eachProfile(t, func(t *testing.T, ts *testServer, control *Control, profile Profile) {
 		ts.createLineage(t, control)
