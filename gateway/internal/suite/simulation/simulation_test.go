@@ -26,6 +26,7 @@ const simDefaultSeeds = 5
 var (
 	simFirst = flag.Uint64("sim.first", 1, "first seed of the simulation")
 	simSeeds = flag.Int("sim.seeds", simDefaultSeeds, "number of seeds of the simulation")
+	simOnly  = flag.String("sim.profile", "", "topicd profile of every seed, such as 25.1; by default, the seeds take turns among the versions")
 )
 
 func source(seed, n uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, n)) } //nolint:gosec // not for security
@@ -141,6 +142,9 @@ type simulation struct {
 // later five start two versions further, so that the version is independent of other remainders of the seed.
 // Availability periods came with 25.4. In earlier versions, only the topic's retention keeps unread messages.
 func simProfile(seed uint64) topicd.Profile {
+	if *simOnly != "" {
+		return topicd.Profile(*simOnly)
+	}
 	profiles := []topicd.Profile{topicd.ProfileMain, topicd.Profile253, topicd.Profile251, topicd.Profile244, topicd.ProfileNewest}
 	n := uint64(len(profiles))
 	return profiles[((seed-1)+(seed-1)/n*2)%n]
