@@ -32,6 +32,7 @@ const consumer = "ydb-sqs-consumer"
 
 // server is a topicd and its stubs.
 type server struct {
+	conn    *ydb.Conn
 	t       testing.TB
 	topics  Ydb_Topic_V1.TopicServiceClient
 	scheme  Ydb_Scheme_V1.SchemeServiceClient
@@ -52,7 +53,7 @@ func newServerWith(t testing.TB, change func(*topicd.Options)) *server {
 	raw := inprocess.Channel{Channel: new(inprocgrpc.Channel)} // It copies messages, as a network does.
 	s.Register(raw)
 	return &server{
-		t: t, control: s.Control, raw: raw,
+		t: t, control: s.Control, raw: raw, conn: s.Conn,
 		topics: s.Conn.Topics(), scheme: s.Conn.Scheme(),
 	}
 }

@@ -39,6 +39,16 @@ func (c *Catalog) ClaimAsEarlierRelease(ctx context.Context, name, topicID strin
 	return err
 }
 
+// CreateWithoutSalt stores a queue on an existing topic. Release 0.2 did not record who had created that topic, and later
+// ones record a foreign topic.
+func (c *Catalog) CreateWithoutSalt(ctx context.Context, name, topicID string, foreign bool) error {
+	_, err := c.log.Append(ctx, replica.Record{
+		Op: replica.OpCreate, Name: name, Incarnation: newIncarnation(), Time: c.ServerTime().Unix(), OwnJournal: true,
+		FlatJournal: foreign, Foreign: foreign, Bound: true, TopicCreated: topicID,
+	})
+	return err
+}
+
 // RecordSettingsAt stores the settings with a format level, or with none if it is 0, as another release would.
 func (c *Catalog) RecordSettingsAt(ctx context.Context, level format.Level) error {
 	settings := c.names.Deployment()

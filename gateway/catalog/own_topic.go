@@ -24,7 +24,7 @@ import (
 // earlier attempt may have created it. So the topic itself must confirm a claim, before the queue changes or binds it.
 //
 // The log stores a claim as the salt of the topic's message IDs, which later entries on that topic copy. Releases up to
-// 0.19 bound a claim without confirming it, so a salt alone is no proof; see provesOwnership.
+// 0.19 bound a claim without confirming it, so a salt alone is no proof; see ownsTopic.
 
 // The errors of a claim that its topic refutes. The queue must be rolled back.
 var (
@@ -39,15 +39,12 @@ var (
 // newSalt returns the salt of a topic that is about to be created. It is even, unlike the salts of releases up to 0.20.
 func newSalt() uint64 { return newIncarnation() << 1 }
 
-// provesOwnership reports whether a gateway has created the topic t, for which the log has this salt. An odd salt may be
-// an unconfirmed claim, so it counts only while t has sqsgate's autopartitioning settings.
-func provesOwnership(salt uint64, t *Ydb_Topic.DescribeTopicResult) bool {
-	return salt%2 == 0 || hasOwnSplitting(t)
-}
-
-// ownsTopic reports whether a gateway has created t, which is the topic of the complete entry e.
+// ownsTopic reports whether it is certain that a gateway has created t, which is the topic of the complete entry e. Only
+// a drop needs that certainty. An odd salt may be an unconfirmed claim, so it counts only while t has sqsgate's
+// autopartitioning settings.
 func ownsTopic(e *replica.Entry, t *Ydb_Topic.DescribeTopicResult) bool {
-	return inStateRoot(e) || (e.OnOwnTopic() && provesOwnership(e.IDSalt, t))
+	isConfirmed := e.IDSalt%2 == 0 || hasOwnSplitting(t)
+	return inStateRoot(e) || (e.OnOwnTopic() && isConfirmed)
 }
 
 // inStateRoot reports whether the topic of e is in the state root, where only gateways create topics.
@@ -59,7 +56,7 @@ func (c *creator) findOwnTopic(ctx context.Context, topic string, t *Ydb_Topic.D
 	find := func() (uint64, bool) {
 		// The entries are read first, so that a claim that is bound meanwhile is not missed.
 		entries := slices.Concat(held, c.log.EntriesOn(topic))
-		if salt, known := c.log.KnownSalt(topic, ydb.TopicID(t.GetSelf())); known && provesOwnership(salt, t) {
+		if salt, known := c.log.KnownSalt(topic, ydb.TopicID(t.GetSelf())); known {
 			return salt, true
 		}
 		if i := slices.IndexFunc(entries, func(e replica.Entry) bool { return confirmsClaim(t, &e) }); i >= 0 {

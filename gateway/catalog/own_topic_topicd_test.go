@@ -341,7 +341,11 @@ func TestUnconfirmedClaimCountsOnlyForATopicThatLooksOurs(t *testing.T) {
 					t.Errorf("the log has the warnings %q", warnings)
 				}
 				if test.stays && !test.dropsExisting {
-					s.wantForeign(c, "q")
+					s.createWith(c, "q", nil)
+					s.deleteQueue(c, "q")
+					if s.describe("/local/q") == nil {
+						t.Error("the next queue has dropped the topic")
+					}
 				}
 			})
 		})

@@ -77,7 +77,7 @@ func (r *Readers) HasConsumer(name string) bool { return ydb.ConsumerOf(r.topic,
 func (r *Readers) KeepsTopic(reader string) bool {
 	log := r.catalog.log
 	salt, known := log.KnownSalt(r.Queue.Topic, r.Queue.TopicCreated)
-	own := known && provesOwnership(salt, r.topic)
+	own := known && ownsTopic(&replica.Entry{IDSalt: salt}, r.topic)
 
 	hasConsumer := slices.ContainsFunc(r.topic.GetConsumers(), func(c *Ydb_Topic.Consumer) bool { return c.GetName() != reader })
 	hasQueue := slices.ContainsFunc(log.EntriesOn(r.Queue.Topic), func(e replica.Entry) bool { return e.Consumer != reader })

@@ -24,7 +24,8 @@ type OwnTopic struct {
 	Path string `json:"topic"`
 	// Created is the topic's ydb.TopicID.
 	Created string `json:"topic_created"`
-	IDSalt  uint64 `json:"id_salt,string"`
+	// IDSalt is 0 for a topic of release 0.1 or 0.2, which may belong to another application. Only its Deleted counts.
+	IDSalt uint64 `json:"id_salt,string"`
 	// Deleted lists the queues that were deleted from the topic, oldest first. It is shared and must not be modified.
 	Deleted []deletedQueue `json:"deleted,omitempty"`
 }
@@ -44,13 +45,15 @@ func (e *Entry) ClaimsTopic() bool {
 
 // rememberTopic notes the topic of an entry that leaves the catalog, if a gateway has created it under the queue root.
 func (s *state) rememberTopic(e *Entry) {
-	if !e.OnOwnTopic() || e.TopicCreated == "" || (e.SNS != nil && !e.isGuest()) {
-		return
+	if e.OnOwnTopic() && (e.SNS == nil || e.isGuest()) {
+		s.addOwnTopic(e)
 	}
+}
 
+func (s *state) addOwnTopic(e *Entry) {
 	relative := s.names.Relative(e.Topic)
 	earlier, known := s.ownTopics[relative]
-	if ydb.Predates(e.TopicCreated, earlier.Created) || (!known && len(s.ownTopics) >= maxOwnTopics) {
+	if e.TopicCreated == "" || ydb.Predates(e.TopicCreated, earlier.Created) || (!known && len(s.ownTopics) >= maxOwnTopics) {
 		return
 	}
 
@@ -69,8 +72,14 @@ func (s *state) rememberedTopic(e *Entry) (OwnTopic, bool) {
 
 // rememberEnds notes where the topic ended when the queue e was deleted.
 func (s *state) rememberEnds(e *Entry, ends map[int64]int64) {
+	if len(ends) == 0 {
+		return
+	}
+	if _, known := s.rememberedTopic(e); !known {
+		s.addOwnTopic(e)
+	}
 	own, known := s.rememberedTopic(e)
-	if !known || len(ends) == 0 {
+	if !known {
 		return
 	}
 
@@ -109,9 +118,17 @@ func (v *View) KnownSalt(topic, id string) (salt uint64, known bool) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	if own, ok := v.state.ownTopics[v.names.Relative(topic)]; ok && own.Created == id {
-		return own.IDSalt, true
+		return own.IDSalt, own.IDSalt != 0
 	}
 	return 0, false
+}
+
+// RemembersTopic reports whether an earlier entry has left the topic of e, and took it for a gateway's.
+func (v *View) RemembersTopic(e *Entry) bool {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	_, known := v.state.rememberedTopic(e)
+	return known
 }
 
 // OwnTopics returns the remembered topics by the absolute path of their directory.
