@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"time"
 
 	"sqsgate/gateway/auth"
 	"sqsgate/gateway/broker"
@@ -72,7 +71,6 @@ func (s *Server) brokerOptions() broker.Options {
 		},
 		PolicyPending: func(queue string) bool { return s.declarer.PolicyPending(queue) },
 		BeforeOpening: func(ctx context.Context, q *catalog.Queue) (bool, error) { return s.declarer.ApplyFirstPeriod(ctx, q) },
-		DeniedPeriod:  func(q *catalog.Queue) time.Duration { return s.declarer.DeniedPeriod(q) },
 	}
 }
 

@@ -47,9 +47,6 @@ type Options struct {
 	// topic is first read (see catalog.Catalog.OnlyFound). It reports whether the queue may be loaded because of the
 	// file's value. If it fails, the operation that needs the queue fails too.
 	BeforeOpening func(context.Context, *catalog.Queue) (declared bool, err error)
-	// DeniedPeriod, if set, returns a queue's configured MessageRetentionPeriod while YDB denies permission
-	// to apply it, and otherwise 0.
-	DeniedPeriod func(*catalog.Queue) time.Duration
 
 	RequestTimeout, PurgeCooldown, DeleteCooldown time.Duration
 

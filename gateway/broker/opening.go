@@ -25,7 +25,7 @@ func (op *operation) opens() bool {
 // an existing topic. It applies the period from the configuration file, and returns the updated queue or shard. If the
 // queue still has no chosen period, it may return ErrPeriodRequired.
 //
-// Both the client's gateway and the queue owner call it, because either may run a release without that error.
+// Both the client's gateway and the queue owner call it, because their configuration files may differ.
 func (b *Broker) withFirstPeriod(ctx context.Context, q *Queue, op *operation) (*Queue, error) {
 	mayBeOnlyFound := q.spec.MayBeForeign && q.Attributes[api.AttrRetention] == ""
 	if !mayBeOnlyFound || !op.opens() {
@@ -55,22 +55,10 @@ func (b *Broker) withFirstPeriod(ctx context.Context, q *Queue, op *operation) (
 
 // specForInspection returns the settings with which to count or search a queue's messages.
 //
-// They differ from the stored settings only for a queue that has never been used, and therefore expires nothing yet. If YDB
-// has denied permission to raise its MessageRetentionPeriod to the configured value, they have that value. If no period
-// was chosen, they include messages of any age, so that a queue with an old backlog does not look empty.
+// They differ from the stored settings only for a queue on an existing topic that has no chosen MessageRetentionPeriod and
+// has never been loaded. It expires nothing yet, so they include messages of any age.
 func (b *Broker) specForInspection(ctx context.Context, q *catalog.Queue, spec consumer.Spec) consumer.Spec {
-	if !spec.MayBeForeign {
-		return spec
-	}
-
-	if b.opts.DeniedPeriod != nil {
-		if period := b.opts.DeniedPeriod(q); period > spec.Settings.Retention && b.Catalog.OnlyFound(ctx, q) {
-			spec.Settings.Retention = period
-			return spec
-		}
-	}
-
-	if !q.LacksChosenPeriod() || b.Catalog.TopicIsYoungerThan(q, spec.Settings.Retention) {
+	if !spec.MayBeForeign || !q.LacksChosenPeriod() || b.Catalog.TopicIsYoungerThan(q, spec.Settings.Retention) {
 		return spec
 	}
 	if isUsed := b.IsOpen(q) || b.queues.firstLoadOf(q).allowed.Load(); isUsed {

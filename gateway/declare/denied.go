@@ -64,21 +64,6 @@ func (p *periodDenials) note(d deniedPeriod) bool {
 	return !known || earlier.isOutdated(&d.stored) || !maps.Equal(earlier.step, d.step)
 }
 
-// DeniedPeriod returns the configured MessageRetentionPeriod that YDB denied for q, or 0. It implements
-// broker.Options.DeniedPeriod.
-func (s *Declarer) DeniedPeriod(q *catalog.Queue) time.Duration { return s.denials.periodOf(q) }
-
-func (p *periodDenials) periodOf(q *catalog.Queue) time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-
-	d, denied := p.byName[q.Name]
-	if !denied || d.isOutdated(q) {
-		return 0
-	}
-	return time.Duration(api.QueueInt(d.step, api.AttrRetention)) * time.Second
-}
-
 func (p *periodDenials) all() []deniedPeriod {
 	p.mu.Lock()
 	defer p.mu.Unlock()
