@@ -50,7 +50,11 @@ func (n roundNames) createQueueCall(name string, pairs ...string) roundCall {
 }
 
 func (n roundNames) createSiblingCall() roundCall {
-	return n.createQueueCall(n.sibling, api.AttrRedrivePolicy, teststack.RedrivePolicy(n.rejected, roundMaxReceives))
+	return n.createQueueCall(n.sibling, n.siblingAttributes()...)
+}
+
+func (n roundNames) siblingAttributes() []string {
+	return []string{api.AttrRedrivePolicy, teststack.RedrivePolicy(n.rejected, roundMaxReceives)}
 }
 
 // setQueueCall returns a call that sets an attribute of a queue. pairs has its name and value, and those of any attribute

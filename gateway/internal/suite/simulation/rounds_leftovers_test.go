@@ -149,10 +149,10 @@ func (r *round) tearDown() {
 	r.must(atOnce("delete everything", deletions...))
 }
 
-// unusedTopics checks that only the gateways' first topics and those of other applications exist.
+// unusedTopics checks that only the gateways' first topics and those that may belong to another application exist.
 func (r *round) unusedTopics() []string {
 	want := slices.Clone(r.initialTopics)
-	if r.logs[r.jobs].foreign {
+	if r.logs[r.jobs].stays() {
 		want = append(want, "/local/"+r.jobs)
 	}
 	slices.Sort(want)

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -37,6 +38,8 @@ const roundConsumer = "analytics"
 type libraries struct {
 	driver *sdk.Driver
 	writer *topicclient.Writer
+	// positions has the partition and the offset of each message that the reader has got.
+	positions [][2]int64
 }
 
 func libraryCalls(n roundNames) []roundCall {
@@ -144,6 +147,9 @@ func (r *round) writeAsync(ctx context.Context, batch []topicclient.Message) err
 // addReader adds the reader's consumer. The model treats it as a queue.
 func (r *round) addReader() {
 	r.addQueue(r.reader)
+	if r.has(earlier) {
+		r.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/" + r.jobs, AddConsumers: []*Ydb_Topic.Consumer{{Name: roundConsumer}}})
+	}
 	r.withReader(func(*topicclient.Reader) {})
 }
 
@@ -165,7 +171,26 @@ func (r *round) withReader(use func(*topicclient.Reader)) {
 	testcheck.Must(r.T, reader.Close(r.T.Context()))
 }
 
-// read has the reader read for a second, if it is owed anything. It skips copies and repeated requests, which only queues drop.
+// wantReadersRefused checks that no reader can take the messages of a queue on the YDB topic of jobs.
+func (r *round) wantReadersRefused() {
+	for _, q := range r.queuesOn(r.logs[r.jobs]) {
+		_, consumer, named := strings.Cut(q.name, "@")
+		if !named || q.name == r.reader {
+			continue
+		}
+
+		reader, err := topicclient.OpenReader(r.T.Context(), topicclient.ReaderOptions{Driver: r.connect(), Topic: r.jobs, Consumer: consumer})
+		if err == nil {
+			r.closeAtEnd(reader.Close)
+		}
+		if !strings.Contains(fmt.Sprint(err), "a queue's own consumer") {
+			r.T.Errorf("a reader with the consumer of %s gets %v, want a refusal", q.name, err)
+		}
+	}
+}
+
+// read has the reader read for a second, if it is owed anything. It must get each message once, and
+// no copy for a queue. It skips repeated requests, which only queues drop.
 func (r *round) read() {
 	q := r.queues[r.reader]
 	if len(r.debtsIn(q)) == 0 {
@@ -182,10 +207,16 @@ func (r *round) read() {
 			testcheck.Must(r.T, err)
 
 			m, got := r.identify(arrivalOfRecord(received))
-			repetition := slices.ContainsFunc(r.handled, func(d *debt) bool { return d.roundMessage == m && d.deletedIn == q })
-			if !received.CopyForOther && !repetition {
+			position := [2]int64{received.Partition, received.Offset}
+			switch {
+			case received.CopyForOther:
+				r.T.Errorf("the reader has got a copy of %s", m.id)
+			case slices.Contains(r.positions, position):
+				r.T.Errorf("the reader has got %s twice", m.id)
+			case !slices.ContainsFunc(r.handled, func(d *debt) bool { return d.roundMessage == m && d.deletedIn == q }):
 				r.noteHandled(r.noteReceived(q, m, got, time.Time{}), q)
 			}
+			r.positions = append(r.positions, position)
 		}
 	})
 }

@@ -25,6 +25,7 @@ func newModel() model {
 // roundLog is a YDB topic.
 type roundLog struct {
 	foreign bool // another application has created it
+	doubted bool // an earlier release has created it, but it looks like another application's
 	records []record
 	// starts has, for each deleted queue, the number of records at that time.
 	starts map[string]int
@@ -98,7 +99,10 @@ func (m *model) users(log *roundLog) int {
 	return n
 }
 
-func (m *model) exists(log *roundLog) bool { return log != nil && (log.foreign || m.users(log) > 0) }
+// stays reports whether the topic outlives its last user.
+func (log *roundLog) stays() bool { return log.foreign || log.doubted }
+
+func (m *model) exists(log *roundLog) bool { return log != nil && (log.stays() || m.users(log) > 0) }
 
 // logFor returns the YDB topic for a new user.
 func (m *model) logFor(name string) *roundLog {

@@ -42,6 +42,8 @@ const (
 	repeated                          // the call is made roundRepetitions times
 	splitting                         // the topics of jobs, dead and the SNS topic split while the state is entered
 	serialTeardown                    // the queues and SNS topics are deleted one at a time in the end, instead of all at once
+	earlier                           // an earlier release has created jobs, its sibling and the reader
+	tuned                             // an administrator has changed the autopartitioning of the YDB topic of jobs
 )
 
 // roundTraits has the name of each trait, and one in how many rounds gets it by chance.
@@ -64,6 +66,8 @@ var roundTraits = []struct {
 	{repeated, "repeated", 24},
 	{splitting, "splitting", 8},
 	{serialTeardown, "serialTeardown", 2},
+	{earlier, "earlier", 3},
+	{tuned, "tuned", 3},
 }
 
 func (ts traits) has(wanted traits) bool { return ts&wanted == wanted }

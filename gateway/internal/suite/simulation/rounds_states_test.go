@@ -53,7 +53,7 @@ func roundStates() []roundState {
 		{name: "one message", enter: (*round).leaveOne},
 		{name: "split", enter: (*round).split, needs: splitting},
 		{name: "split in flight", enter: (*round).splitInFlight, needs: splitting},
-		{name: "sharded", enter: (*round).shard, needs: perGroup, excludes: splitting},
+		{name: "sharded", enter: (*round).shard, needs: perGroup, excludes: splitting | earlier},
 		{name: "shared topic", enter: (*round).share, needs: shared},
 		{name: "moving", enter: (*round).holdMoves, obstructs: true},
 		{name: "dead letters", enter: (*round).holdDeadLetters},
@@ -80,13 +80,16 @@ func seconds(d time.Duration) string { return fmt.Sprint(int(d.Seconds())) }
 func (r *round) create(more ...string) {
 	r.createOthers()
 	r.jobsAttributes = append(r.jobsAttributes, more...)
-	r.must(r.createQueueCall(r.jobs, r.jobsAttributes...), subscribeJobsCall())
+	r.createOnJobs(r.jobs, r.jobsAttributes...)
+	r.must(subscribeJobsCall())
 	if r.has(shared) {
-		r.must(
-			r.createQueueCall(r.rejected), r.createSiblingCall(), r.createQueueCall(r.audit),
-			createTopicCall(r.feed, sns.AttrYdbTopic, r.jobs), r.subscribeAuditCall(),
-		)
+		r.must(r.createQueueCall(r.rejected))
+		r.createOnJobs(r.sibling, r.siblingAttributes()...)
+		r.must(r.createQueueCall(r.audit), createTopicCall(r.feed, sns.AttrYdbTopic, r.jobs), r.subscribeAuditCall())
 		r.addReader()
+	}
+	if r.has(tuned) {
+		r.tuneJobs()
 	}
 
 	r.sendToEachGroup()

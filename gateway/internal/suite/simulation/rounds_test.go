@@ -147,6 +147,7 @@ func (r *round) play() {
 	r.finish()
 
 	r.checkLedger()
+	r.wantReadersRefused()
 	r.checkLeftovers()
 }
 
