@@ -25,7 +25,7 @@ type ReaderOptions struct {
 	Topic string
 
 	// Consumer is the name of the topic consumer. It is required, and must not be a queue's own consumer, whose messages
-	// the Reader would delete. A consumer that a gateway has added for a queue is rejected, and so are the default names
+	// the Reader would delete. A consumer that a gateway has marked as a queue's is rejected, and so are the default names
 	// ydb-sqs-consumer and sqsgate. Readers with the same consumer share the topic's partitions.
 	Consumer string
 
@@ -44,7 +44,8 @@ type ReaderOptions struct {
 	// possible, and never shortens a period.
 	KeepUnread time.Duration
 
-	// Added is [Consumer].Added, which enables Received.MaySkip.
+	// Added is [Consumer].Added. The Reader does not deliver the copies that have Received.MaySkip. AddConsumer records
+	// that time in the consumer, so only a Reader without it needs Added. If both are known, the later time counts.
 	Added time.Time
 
 	// BufferBytes is the memory for the messages that are read ahead. A message counts with its compressed size, its

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog/internal/replica"
 	"sqsgate/internal/ydb"
 )
@@ -15,7 +16,7 @@ import (
 // in use: those that were added in YDB, and those of releases up to 0.20.
 
 // IsReader reports whether a consumer of the topic at an absolute path belongs to a Topic API reader, and not to a queue,
-// an SNS topic or YDB itself. That includes a consumer that was only looked up as a queue. The result is false after an
+// an SNS topic or YDB itself. That includes the consumer of a discovered, unused queue. The result is false after an
 // error.
 func (c *Catalog) IsReader(ctx context.Context, topic string, consumer *Ydb_Topic.Consumer) (bool, error) {
 	name := consumer.GetName()
@@ -28,6 +29,22 @@ func (c *Catalog) IsReader(ctx context.Context, topic string, consumer *Ydb_Topi
 		}
 	}
 	return true, nil
+}
+
+// ErrReadersConsumer rejects an operator's change that would load a queue, and so take its consumer from a reader.
+var ErrReadersConsumer = api.Errorf(api.UnsupportedOperation,
+	"The queue's consumer was only looked up, so it may belong to a Topic API reader, which this change would stop. "+
+		"To move a reader past messages, run 'sqsgate readers skip' or 'sqsgate readers seek'. "+
+		"To make a queue of the consumer instead, set the queue's MessageRetentionPeriod.")
+
+// CheckChangeable returns ErrReadersConsumer if q is a discovered, unused queue with a non-default consumer, and
+// ErrUnavailable if that cannot be checked.
+func (c *Catalog) CheckChangeable(ctx context.Context, q *Queue) error {
+	isReaders, err := c.deleter.keepsConsumer(ctx, q)
+	if isReaders {
+		return ErrReadersConsumer
+	}
+	return err
 }
 
 // NoteTaken records that a queue is in use, because it has been loaded or has got a MessageRetentionPeriod. Its consumer is

@@ -160,7 +160,10 @@ func (r *readers) refreshTopic(ctx context.Context, q *catalog.Queue) error {
 	var list []reader
 	consumers, err := r.broker.TopicConsumers(ctx, q)
 	if err == nil {
-		consumers = slices.DeleteFunc(consumers, func(c broker.TopicConsumer) bool { return !r.isReader(ctx, &c) })
+		consumers = slices.DeleteFunc(consumers, func(c broker.TopicConsumer) bool {
+			isReader, _ := r.broker.Catalog.IsReader(ctx, q.Topic, c.Described) // The next refresh repeats a check that has failed.
+			return !isReader
+		})
 		list = r.admit(topicKeyOf(q), consumers)
 		err = r.measure(ctx, q, list)
 	}
@@ -200,15 +203,6 @@ func (r *readers) measure(ctx context.Context, q *catalog.Queue, list []reader) 
 		})
 	}
 	return all.Wait()
-}
-
-// isReader reports whether a consumer belongs to another application. That includes one that the
-// catalog lists as a queue which has never been used.
-func (r *readers) isReader(ctx context.Context, c *broker.TopicConsumer) bool {
-	if c.Kind != broker.QueueConsumer {
-		return c.Kind == broker.OtherConsumer
-	}
-	return c.Entry != nil && c.Name != r.broker.DefaultConsumer && r.broker.Catalog.OnlyFound(ctx, c.Entry)
 }
 
 // admit makes as many consumers a topic's readers as the limits allow, and returns a copy of those readers.

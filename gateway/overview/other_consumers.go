@@ -25,9 +25,9 @@ const (
 
 // warnOfOthers lists, as warnings, the other consumers of a queue's topic that would get messages redriven or replayed to it.
 //
-// Other queues skip such a copy only if they existed when its original was written to the topic. The timestamp is
-// therefore the send time of the oldest original, in Unix milliseconds, or 0 if the originals were never in this queue.
-// Pass mixed=true if some messages may come from other queues.
+// Other queues and the readers of package topicclient skip such a copy only if they existed when its original was written
+// to the topic. The timestamp is therefore the send time of the oldest original, in Unix milliseconds, or 0 if the
+// originals were never in this queue. Pass mixed=true if some messages may come from other queues.
 func (o *Overview) warnOfOthers(ctx context.Context, to *catalog.Queue, sent int64, mixed bool) []string {
 	consumers, err := o.readersOf(ctx, to)
 	if err != nil {
@@ -38,14 +38,18 @@ func (o *Overview) warnOfOthers(ctx context.Context, to *catalog.Queue, sent int
 	reachesAll := sent == 0 || o.broker.CopiesToAllQueues
 	var always, younger, skipping []string
 	for _, c := range consumers {
+		began := c.ReaderBegan
+		if c.Entry != nil {
+			began = time.Unix(c.Entry.Created, 0)
+		}
 		switch {
 		case c.Name == to.Consumer:
 			continue
-		case c.Entry == nil || reachesAll:
+		case began.IsZero() || reachesAll:
 			always = append(always, consumerPhrase(&c))
 			continue
-		case !recipient.MaySkip(c.Name, c.Entry.Created):
-			created := time.Unix(c.Entry.Created, 0).UTC().Format(time.RFC3339)
+		case !recipient.MaySkip(c.Name, began.Unix()):
+			created := began.UTC().Format(time.RFC3339)
 			younger = append(younger, fmt.Sprintf("%s (created %s)", consumerPhrase(&c), created))
 		}
 		skipping = append(skipping, consumerPhrase(&c))
@@ -80,13 +84,13 @@ func (o *Overview) readersOf(ctx context.Context, q *catalog.Queue) ([]broker.To
 	var checks errgroup.Group
 	checks.SetLimit(readerChecks)
 	for i, c := range consumers {
-		if c.Entry == nil || c.Name == q.Consumer || c.Name == o.broker.DefaultConsumer {
+		if c.Entry == nil || c.Name == q.Consumer {
 			continue
 		}
 		checks.Go(func() error {
-			onlyFound, err := o.broker.Catalog.CheckOnlyFound(ctx, c.Entry)
-			if onlyFound || err != nil {
-				consumers[i] = broker.TopicConsumer{Name: c.Name, Kind: broker.OtherConsumer}
+			isReader, err := o.broker.Catalog.IsReader(ctx, q.Topic, c.Described)
+			if isReader || err != nil {
+				consumers[i] = broker.TopicConsumer{Name: c.Name, Kind: broker.OtherConsumer, ReaderBegan: c.ReaderBegan}
 			}
 			return ctx.Err()
 		})

@@ -41,8 +41,9 @@ const (
 	versionAttribute = "_version"
 	gatewayVersion   = "1397838663" // "SQSG"
 
-	// queueReadFrom is the read_from of a queue's consumer that no gateway has added, in Unix seconds. It lies in 1992.
-	// A reader's lower read_from is the topic's age at which that reader began. A higher one is a real time.
+	// readerReadFrom, plus the topic's age at which a reader began, is that reader's read_from. It lies in 1973.
+	readerReadFrom = 100_000_000
+	// queueReadFrom is the read_from of a queue's consumer that has no version. It lies in 1992. A later one is no mark.
 	queueReadFrom = 700_000_000
 )
 
@@ -88,8 +89,8 @@ func ReaderMark(d *Description) map[string]string {
 // describes, but gets all later ones. It replaces the consumer's read_from. d must have statistics.
 func MarkReaderBegin(d *Description, consumer string) *Ydb_Topic.AlterConsumer {
 	created, _ := CreationTime(TopicID(d.Topic.GetSelf()))
-	age := min(max(1, secondAfterWrites(d)-created.Unix()), queueReadFrom-1)
-	return &Ydb_Topic.AlterConsumer{Name: consumer, SetReadFrom: &timestamppb.Timestamp{Seconds: age}}
+	mark := min(readerReadFrom+secondAfterWrites(d)-created.Unix(), queueReadFrom-1)
+	return &Ydb_Topic.AlterConsumer{Name: consumer, SetReadFrom: &timestamppb.Timestamp{Seconds: mark}}
 }
 
 // secondAfterWrites returns a time on the server's clock, in Unix seconds, that is later than the write times of all
@@ -122,8 +123,8 @@ func ReaderBegan(t *Ydb_Topic.DescribeTopicResult, consumer string) time.Time {
 	readFrom := c.GetReadFrom().GetSeconds()
 	var began int64
 	switch {
-	case readFrom > 0 && readFrom < queueReadFrom:
-		began = max(added, created.Unix()+readFrom)
+	case readFrom >= readerReadFrom && readFrom < queueReadFrom:
+		began = max(added, created.Unix()+readFrom-readerReadFrom)
 	case added < created.Unix():
 		return time.Time{}
 	default:

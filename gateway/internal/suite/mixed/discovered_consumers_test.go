@@ -116,7 +116,7 @@ func TestDialogsWarnOfALookedUpConsumer(t *testing.T) {
 		}
 		wantWarnings("q", 0)
 		wantWarnings("q@billing", 0)
-		wantWarnings("q@shop", 2, "It was only looked up", "A purge makes", "Deleting the queue keeps", "Only the queue's attributes and tags are deleted")
+		wantWarnings("q@shop", 2, "It was only looked up", "does not purge", "Deleting the queue keeps", "Only the queue's attributes and tags are deleted")
 
 		restore := s.RejectJournal("q@shop", Ydb.StatusIds_UNAUTHORIZED)
 		wantWarnings("q@shop", 2, "could not check")
