@@ -272,19 +272,24 @@ func TestExpiredAncestorsDoNotBlock(t *testing.T) {
 	})
 }
 
-// The server counts the parent as finished, although the reader still has its messages.
-func TestChildWaitsForExpiredMessagesInTheBuffer(t *testing.T) {
+// YDB gives the children of an expired parent to any reader, but rejects their commits until that parent is committed.
+func TestChildrenWaitForExpiredMessagesInABuffer(t *testing.T) {
 	t.Parallel()
 	inReaderProfiles(t, 1, func(t *testing.T, e events) {
 		e.write(0, "a", "b", "c")
 		var done tally
-		e.consume(e.open(topicclient.ReaderOptions{}), topicclient.ConsumeOptions{Handler: slowHandler(&done, time.Minute), Batch: topicclient.BatchOptions{MaxMessages: 1}})
+		batch := topicclient.BatchOptions{MaxMessages: 1}
+		e.consume(e.open(topicclient.ReaderOptions{}), topicclient.ConsumeOptions{Handler: slowHandler(&done, time.Minute), Batch: batch})
 		e.split(0)
 		testcheck.Elapse(time.Second)
 		testcheck.Must(t, e.Control.Expire(eventsTopic))
 		e.write(1, "d")
+		e.write(2, "d")
+		e.consume(e.open(topicclient.ReaderOptions{}), topicclient.ConsumeOptions{Handler: slowHandler(&done, 0), Batch: batch})
 		testcheck.Elapse(5 * time.Minute)
-		done.wantBodies(t, "a b c d")
+		if got := strings.Join(bodiesOf(done.all()), ""); got != "abcdd" && got != "add" { // A handover drops the expired messages.
+			t.Errorf("handled %q, want the parent's messages first, and each once", got)
+		}
 	})
 }
 

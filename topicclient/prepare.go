@@ -108,9 +108,10 @@ func ancestorsOf(d *topicapi.Description, partition int64) (ancestors []int64) {
 	return ancestors
 }
 
-// unfinished reports whether an ancestor has messages that are neither committed nor expired. p is nil if it was removed.
+// unfinished reports whether an ancestor has yet to be committed to its end. YDB requires that even if its messages have
+// expired, so its Reader commits those too. p is nil if it was removed.
 func unfinished(p *topicapi.Partition) bool {
-	return p != nil && (p.Active || max(p.Committed, p.Start) < p.End)
+	return p != nil && (p.Active || p.Committed < p.End)
 }
 
 // describer lets the waiting partitions share their descriptions of the topic.

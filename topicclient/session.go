@@ -252,8 +252,8 @@ func (s *session) plan(ctx context.Context) (requests []*fromClient, wait time.D
 	return requests, wait
 }
 
-// worksOnAncestor reports whether the Reader has yet to finish an ancestor. A description does not show that if its
-// messages have expired. The mutex is held.
+// worksOnAncestor reports whether the session has yet to see an ancestor end, or a handler still has one that was lost. The
+// mutex is held.
 func (s *session) worksOnAncestor(a *assignment) bool {
 	return slices.ContainsFunc(a.ancestors, func(partition int64) bool { return s.inbox.busy[partition] }) ||
 		s.inbox.has(func(other *assignment) bool {
