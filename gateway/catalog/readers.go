@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
@@ -105,7 +106,7 @@ func (r *Readers) Drop(ctx context.Context, reader string) (topicDropped bool, e
 		}
 	}
 	if err == nil && r.KeepsTopic(reader) {
-		r.topic, err = r.dropTopic(ctx, name)
+		r.topic, err = r.dropTopic(ctx, name, reader)
 	}
 	if err == nil && r.HasConsumer(reader) {
 		err = unavailable(fmt.Errorf("the consumer %s has not been dropped yet", reader))
@@ -114,10 +115,14 @@ func (r *Readers) Drop(ctx context.Context, reader string) (topicDropped bool, e
 }
 
 // dropTopic drops the topic as the deletion of the named queue would, and describes what is left.
-func (r *Readers) dropTopic(ctx context.Context, name string) (*Ydb_Topic.DescribeTopicResult, error) {
-	e := replica.Entry{Name: name, Topic: r.Queue.Topic, IDSalt: r.Queue.IDSalt}
-	if err := r.catalog.deleter.discard(ctx, e, r.Queue.TopicCreated, false); err != nil {
-		return nil, err
+func (r *Readers) dropTopic(ctx context.Context, name, reader string) (*Ydb_Topic.DescribeTopicResult, error) {
+	e := replica.Entry{Name: name, Topic: r.Queue.Topic, Consumer: reader, TopicCreated: r.Queue.TopicCreated, IDSalt: r.Queue.IDSalt}
+	err := r.catalog.deleter.discard(ctx, e, e.TopicCreated, false)
+	if ydb.DiskFull(err) { // The drop cannot be announced, but neither can a new queue be created on the topic.
+		err = r.catalog.deleter.dropData(ctx, e, time.Now().Add(dropTime))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w; if the database is full, run 'ydb topic drop %s'", err, e.Topic)
 	}
 	return r.catalog.server.Describe(ctx, e.Topic)
 }

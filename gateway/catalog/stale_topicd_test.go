@@ -340,6 +340,26 @@ func TestDeleteOnAFullDisk(t *testing.T) {
 	})
 }
 
+func TestDropLastReaderOnAFullDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := &fillingDisk{FS: vfs.NewMem()}
+		s := newServerWith(t, func(o *topicd.Options) { o.FS, o.MinFreeBytes, o.ReserveBytes = disk, 1<<20, 1<<10 })
+		c, _ := s.gateway(nil)
+		q := s.createWith(c, "q", nil)
+		s.alter(&Ydb_Topic.AlterTopicRequest{Path: q.Topic, AddConsumers: []*Ydb_Topic.Consumer{{Name: "last"}}})
+		s.delete(c, "q")
+		disk.full.Store(true)
+		testcheck.Sleep(time.Minute)
+
+		readers, err := c.Readers(t.Context(), "q")
+		testcheck.Must(t, err)
+		dropped, err := readers.Drop(t.Context(), "last")
+		if err != nil || !dropped || s.describe(q.Topic) != nil || c.Writable() == nil {
+			t.Errorf("got %v and %v, want the topic dropped on a full disk; Writable: %v", dropped, err, c.Writable())
+		}
+	})
+}
+
 func TestCreateWithOtherAttributesDoesNotRestore(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *server) {
 		c, _ := s.gateway(nil)
