@@ -54,7 +54,7 @@ type Reader struct {
 	// Connected reports whether a read session holds one of the partitions.
 	Connected bool `json:"connected"`
 	ReaderBacklog
-	// Partitions lists the partitions by ID, without the split ones that the reader has finished. It is never null.
+	// Partitions lists the partitions by ID. It is never null.
 	Partitions []ReaderPartition `json:"partitions"`
 	// LastError explains why the other fields are unknown.
 	LastError string `json:"trouble"`
@@ -74,6 +74,8 @@ type ReaderBacklog struct {
 type ReaderPartition struct {
 	// ID is the partition's ID.
 	ID int64 `json:"id"`
+	// Active is false if the partition has been split.
+	Active bool `json:"active"`
 	// Offset is the first offset that the reader has not committed.
 	Offset int64 `json:"offset"`
 	// EndOffset is the offset after the last message.

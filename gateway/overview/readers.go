@@ -64,12 +64,9 @@ func shownReader(name string, lag *catalog.Lag) admin.Reader {
 	}
 	for i := range lag.Partitions {
 		p := &lag.Partitions[i]
-		if !p.Active && p.Uncommitted == 0 {
-			continue
-		}
 		out.AgeIsMinimum = out.AgeIsMinimum || p.AgeIsMinimum
 		out.Partitions = append(out.Partitions, admin.ReaderPartition{
-			ID: p.ID, Offset: p.Next, EndOffset: p.End, WaitsFor: append([]int64{}, p.WaitsFor...), Session: p.Reader,
+			ID: p.ID, Active: p.Active, Offset: p.Next, EndOffset: p.End, WaitsFor: append([]int64{}, p.WaitsFor...), Session: p.Reader,
 			Uncommitted: p.Uncommitted, AgeSeconds: p.Age.Seconds(), AgeIsMinimum: p.AgeIsMinimum,
 		})
 	}

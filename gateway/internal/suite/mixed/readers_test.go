@@ -56,13 +56,13 @@ func TestReadersAreListedWithoutReadingAMessage(t *testing.T) {
 		got = nil
 		committed := l.committed("ledger")
 		for _, p := range l.readers("?reader=ledger")[0].Partitions {
-			got = append(got, fmt.Sprint(p.ID, p.WaitsFor))
-			hasAge := p.AgeIsMinimum || p.AgeSeconds > 60
+			got = append(got, fmt.Sprint(p.ID, p.Active, p.WaitsFor))
+			hasAge := p.Uncommitted == 0 || p.AgeIsMinimum || p.AgeSeconds > 60
 			if p.Offset != committed[p.ID] || p.Uncommitted != p.EndOffset-p.Offset || !hasAge {
 				t.Errorf("got %+v, want the offset %d and an age of over a minute", p, committed[p.ID])
 			}
 		}
-		if want := []string{"1 []", "2 []", "3 [1]", "4 [1]"}; !slices.Equal(got, want) {
+		if want := []string{"0 false []", "1 false []", "2 true []", "3 true [1]", "4 true [1]"}; !slices.Equal(got, want) {
 			t.Errorf("the partitions and their unfinished ancestors are %q, want %q", got, want)
 		}
 		if reads.Load() > 0 {
