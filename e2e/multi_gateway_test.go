@@ -48,12 +48,15 @@ func newFleet(t *testing.T, with ...string) *fleet {
 	return f
 }
 
-// newEmptyFleet starts only the topic server, and returns its address.
-func newEmptyFleet(t *testing.T) (f *fleet, topicAddress string) {
+// newEmptyFleet starts only the topic server, and returns its address. topicFlags replace profileFlags.
+func newEmptyFleet(t *testing.T, topicFlags ...string) (f *fleet, topicAddress string) {
 	t.Helper()
+	if topicFlags == nil {
+		topicFlags = profileFlags()
+	}
 	f = &fleet{t: t, procs: map[string]*proc{}}
 	args := []string{"topicd", "--data-dir", filepath.Join(t.TempDir(), "data"), "--topic-listen", "127.0.0.1:0"}
-	server := launch(t, "topicd", &f.log, append(args, profileFlags()...)...)
+	server := launch(t, "topicd", &f.log, append(args, topicFlags...)...)
 	t.Cleanup(func() {
 		for _, name := range f.names() {
 			if p := f.proc(name); p != nil {
