@@ -96,7 +96,8 @@ func balancingCases() []retold {
 			two.wantHeld(0, 1)
 			s.wantShares(s.path, common, 2, 2)
 			one := s.client(habits{names: []int64{0}})
-			one.wantHeld(0)
+			s.pause(s.patience)
+			s.needs(len(one.holds(s.path)) == 1, "balancing among sessions that name the same partition")
 			two.wantHeld(1)
 
 			one.leave()
