@@ -40,10 +40,16 @@ func (s *search) forwards(ctx context.Context) (*Position, error) {
 			return &Position{rest[0].ID, rest[0].from}, nil
 		}
 		n := s.fitting(rest)
-		if next, err := s.searchTogether(ctx, rest[:n]); next != nil || err != nil {
+		next, err := s.searchTogether(ctx, rest[:n])
+		switch {
+		case err != nil, next != nil && (len(s.found) == s.Max || s.exhausted()):
 			return next, err
+		case next != nil: // A partition has used up only its share.
+			rest = slices.DeleteFunc(rest, func(r stretch) bool { return r.ID < next.Partition })
+			rest[0].from = next.Offset
+		default:
+			rest = rest[n:]
 		}
-		rest = rest[n:]
 	}
 	return nil, nil
 }
@@ -51,6 +57,13 @@ func (s *search) forwards(ctx context.Context) (*Position, error) {
 // fitting returns how many of the first partitions to search concurrently, which is at least one. Each must fit into
 // an equal share of what the page may still read, and the earlier ones must not be expected to fill the page.
 func (s *search) fitting(rest []stretch) int {
+	// A Matcher's decompression counts as reading, so the stored sizes can be far too low. If the previous page has ended
+	// within a partition, they probably are, and the rest of that partition shows what a message costs.
+	if s.Matcher != nil && s.covered == 0 && rest[0].from > rest[0].first(s.State) {
+		return 1
+	}
+	costBytes := int64(s.bytes / max(1, s.messages))
+
 	room := float64(s.Max - len(s.found))
 	if s.Selective() {
 		room += SpareMatches
@@ -63,7 +76,7 @@ func (s *search) fitting(rest []stretch) int {
 	var mostMessages, mostBytes int64
 	for i, r := range rest {
 		mostMessages = max(mostMessages, r.length())
-		mostBytes = max(mostBytes, r.length()*s.stored.client.boundOf(r.ID).MessageBytes)
+		mostBytes = max(mostBytes, r.length()*max(costBytes, s.stored.client.boundOf(r.ID).MessageBytes))
 		tooMany := int64(i+1)*mostMessages >= int64(s.maxMessages/s.Share-s.messages)
 		tooLarge := int64(i+1)*mostBytes >= int64(s.maxBytes/s.Share-s.bytes)
 		if tooMany || tooLarge || room < 0 || i == ConcurrentSearches {
@@ -74,8 +87,8 @@ func (s *search) fitting(rest []stretch) int {
 	return len(rest)
 }
 
-// searchTogether searches partitions concurrently, and adds their results to the page. If the page ends within
-// them, it returns the position at which the next one begins.
+// searchTogether searches partitions concurrently, and adds their results to the page. If it cannot finish them, it
+// returns the position at which the search continues.
 func (s *search) searchTogether(ctx context.Context, stretches []stretch) (*Position, error) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -150,11 +163,12 @@ func (p *partSearch) run(ctx context.Context) {
 	}
 }
 
-// merge adds the results of a partition to the page. If the page ends in that partition, it returns the position at
-// which the next one begins.
+// merge adds the results of a partition to the page. If the partition is unfinished, it returns the position at which the
+// search continues.
 func (s *search) merge(part *partSearch) *Position {
 	s.messages += part.messages
 	s.bytes += part.bytes
+	s.timedOut = part.timedOut
 	s.horizon = min(s.horizon, part.horizon)
 	s.covered += part.stopped - part.stretch.from
 

@@ -59,7 +59,8 @@ type Page struct {
 	Entries []PageEntry        `json:"entries"`
 	Next    *consumer.Position `json:"next"` // nil on the last page
 	Scanned int                `json:"scanned"`
-	Horizon int64              `json:"horizon"` // see consumer.Found
+	Bytes   int                `json:"bytes,omitempty"` // see consumer.Found; 0 = unknown
+	Horizon int64              `json:"horizon"`         // see consumer.Found
 	// Incomplete means that a ranking hit a limit, and may have missed higher receive counts.
 	Incomplete bool `json:"incomplete,omitempty"`
 	Counted    bool `json:"counted,omitempty"` // see consumer.Found
@@ -117,7 +118,7 @@ func (b *Broker) pageOf(q *Queue, p *forward.Peek, found *consumer.Found, decode
 	b.peekDecodes.acquire()
 	defer b.peekDecodes.release()
 
-	page := &Page{Next: found.Next, Scanned: found.Scanned, Horizon: found.Horizon}
+	page := &Page{Next: found.Next, Scanned: found.Scanned, Bytes: found.Bytes, Horizon: found.Horizon}
 	share := max(p.Share, 1)
 	var size, decoded int
 	for i := range found.Messages {

@@ -106,6 +106,7 @@ type orderedPage struct {
 	request forward.Peek
 	size    int   // of the entries; see clientBytes
 	read    int64 // estimated bytes
+	cost    int64 // bytes that a message of the last search has cost
 }
 
 func (o *orderedPage) room() int { return o.request.Max - len(o.Entries) }
@@ -124,11 +125,15 @@ func (o *orderedPage) fitting(spans []span) int {
 		room += consumer.SpareMatches
 	}
 
+	if p.Selection != (forward.Selection{}) && o.Scanned == 0 && spans[0].resumed { // as in package consumer
+		return 1
+	}
+
 	var mostMessages, mostBytes int64
 	for i, s := range spans {
 		length := s.End - s.From
 		mostMessages = max(mostMessages, length)
-		mostBytes = max(mostBytes, length*s.messageBytes)
+		mostBytes = max(mostBytes, length*max(o.cost, s.messageBytes))
 		share := int64((i + 1) * p.Share)
 		tooLarge := share*mostMessages >= consumer.PeekMessages || share*mostBytes >= peekPageBytes
 		if tooLarge || room <= 0 || share > consumer.ConcurrentSearches {
@@ -148,6 +153,7 @@ func (o *orderedPage) merge(found *Page, s *span) bool {
 	o.add(found)
 	o.size += found.clientBytes()
 	o.read += int64(found.Scanned) * s.messageBytes
+	o.cost = int64(found.Bytes / max(1, found.Scanned))
 
 	if found.Next != nil {
 		s.From = max(s.From, found.Next.Offset)

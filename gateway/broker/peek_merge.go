@@ -32,6 +32,7 @@ type span struct {
 	consumer.Span
 	shard        *Queue
 	messageBytes int64 // see consumer.Outline
+	resumed      bool  // the previous page has ended within the partition
 	clipped      bool  // the caller wants no messages from End on
 }
 
@@ -95,6 +96,7 @@ func (b *Broker) spans(ctx context.Context, q *Queue, p *forward.Peek, cursor []
 	shards := q.Shards()
 	for _, outline := range outlines {
 		s := outline.Span(lease.State(p.State))
+		resumed := s.Partition == p.Partition && p.Offset > s.From
 		if s.Partition == p.Partition {
 			s.From = max(s.From, p.Offset)
 			known = true
@@ -104,7 +106,7 @@ func (b *Broker) spans(ctx context.Context, q *Queue, p *forward.Peek, cursor []
 		}
 		later := s.Partition > p.Partition && !p.OnePartition
 		if s.From < s.End && (s.Partition == p.Partition || later) {
-			spans = append(spans, span{Span: s, shard: shards[outline.Shard], messageBytes: outline.MessageBytes})
+			spans = append(spans, span{Span: s, shard: shards[outline.Shard], messageBytes: outline.MessageBytes, resumed: resumed})
 		}
 	}
 	if !known {

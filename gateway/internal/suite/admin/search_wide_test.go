@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
 	"sqsgate/internal/testing/testcheck"
@@ -203,6 +205,32 @@ func TestDeleteIsSlowedDownOnlyForReceivers(t *testing.T) {
 			s.WantEdit("q", "delete?all=true&limit=100", admin.EditResult{Matched: count, Changed: count})
 			if took := time.Since(began); (took > paced/2) != receivers {
 				t.Errorf("with receivers: %t, the delete took %v; reading at the write speed takes %v", receivers, took, paced)
+			}
+		})
+	}
+}
+
+// A page is bounded by the decompressed bytes, so the stored sizes do not show how many partitions it can search.
+func TestSearchOfCompressedMessagesFillsItsPages(t *testing.T) {
+	t.Parallel()
+	const partitions, perPartition, size, pageBytes = 32, 5, 200 << 10, 16 << 20
+	records := slices.Repeat([]codec.Record{teststack.GzipRecord(t, bytes.Repeat([]byte("a"), size))}, perPartition)
+	// The first page of a queue with shards ends as soon as it has learned what a message costs.
+	for shards, sparePages := range map[int]int{1: 0, 2: 1} {
+		teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+			s.CreateQueue("q", teststack.Sharded("q", shards, "YdbMinActivePartitions", fmt.Sprint(partitions), "YdbMaxActivePartitions", fmt.Sprint(partitions)))
+			for id := range int64(partitions) {
+				s.WriteRecords("/local/q", id, fmt.Sprint("writer", id), records...)
+			}
+
+			var page admin.MessageList
+			pages, scanned := 0, int64(0)
+			for ; pages == 0 || (page.NextPageToken != "" && pages < 100); pages++ {
+				page = s.PeekMessages("q/messages?contains=b&page_token=" + page.NextPageToken)
+				scanned += page.Scanned
+			}
+			if want := partitions*perPartition*size/pageBytes + 1 + sparePages; pages > want || scanned != partitions*perPartition {
+				t.Errorf("%d shards: %d pages have searched %d messages, want at most %d pages for all", shards, pages, scanned, want)
 			}
 		})
 	}
