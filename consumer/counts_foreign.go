@@ -27,8 +27,8 @@ func (c *Consumer) countWithoutOpening(ctx context.Context, spec *Spec, describe
 		return summary{}, ErrMoved
 	}
 
-	if c.pendingMoves.await(ctx, spec.Topic, spec.Shard) {
-		described = nil // The given offsets do not include the messages that were just moved here.
+	if c.pendingMoves.await(ctx, spec.Topic, spec.Shard) || spec.SparesReads {
+		described = nil // The given offsets lack the messages that were just moved here, and the times of the last writes.
 	}
 
 	stored := c.newStoredQueue(spec)

@@ -46,7 +46,7 @@ func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
 	// Try the cheapest source first: the open queue, then the cached counts of a closed one, and then the journal.
 	q, closed := c.lookUpAny(&spec)
 	if q != nil {
-		if d, ok, err := q.depth(ctx); ok || err != nil {
+		if d, ok, err := q.depth(ctx); ok || err != nil || spec.SparesReads {
 			return d, err
 		}
 	}
@@ -61,7 +61,7 @@ func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
 	}
 	if closed != nil {
 		if s, ok := c.countClosed(ctx, stored.client, *closed, partitions); ok {
-			if d, ok := s.depth(); ok {
+			if d, ok := s.depth(); ok || spec.SparesReads {
 				return d, nil
 			}
 		}
@@ -75,7 +75,7 @@ func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
 	if q == nil {
 		c.keepSummary(&spec, &s)
 	}
-	d, _ := s.depth() // The age is unknown only if the topic lost the messages meanwhile.
+	d, _ := s.depth() // Without SparesReads, the age is unknown only if the topic lost the messages meanwhile.
 	return d, nil
 }
 

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"time"
 
 	"sqsgate/consumer/internal/topology"
 	"sqsgate/internal/ydb"
@@ -49,6 +50,8 @@ type PartitionOverview struct {
 	Served    bool
 	Counts    *Counts
 	LastError error
+
+	lastWrite time.Time // no message is newer; zero if unknown
 }
 
 // Finished reports whether the partition is closed for writes and all its messages are committed.
@@ -90,6 +93,7 @@ func (r *topicClient) overviews(d *ydb.Description) map[int64]*PartitionOverview
 			BytesLastMinute: p.BytesLastMinute,
 			WriteLimit:      d.Topic.GetPartitionWriteSpeedBytesPerSecond(),
 			Owner:           readerAddress(p.Reader),
+			lastWrite:       p.LastWrite,
 		}
 	}
 	return known

@@ -31,6 +31,7 @@ const (
 func (q *storedQueue) summarize(ctx context.Context, partitions map[int64]*PartitionOverview, earlier map[int64]*partitionCount) (summary, error) {
 	s := newSummary(q.rules)
 	s.stored = true
+	s.spared = q.rules.SparesReads
 	s.until = q.now() + storedValidity.Milliseconds()
 	s.committed = sumCommitted(partitions)
 
@@ -40,7 +41,7 @@ func (q *storedQueue) summarize(ctx context.Context, partitions map[int64]*Parti
 		switch {
 		case p.uncommitted() == 0:
 			s.extents[id] = extent{p.End, p.End}
-		case t != nil && (q.forClient || !t.lacksAge()):
+		case t != nil && (q.forClient || s.spared || !t.lacksAge()):
 			s.addPartition(id, t)
 		default:
 			unknown = append(unknown, p)
@@ -146,6 +147,10 @@ func (q *storedQueue) count(ctx context.Context, p *PartitionOverview, earlier *
 		return nil, err
 	}
 
+	if q.rules.SparesReads {
+		return stored.countUnread(p.lastWrite), nil
+	}
+
 	t, err := stored.loadAndCount(ctx)
 	if err != nil {
 		return t, err
@@ -168,6 +173,20 @@ func (q *storedQueue) count(ctx context.Context, p *PartitionOverview, earlier *
 		t.until = max(t.until, t.pauseEnds)
 	}
 	return t, nil
+}
+
+// countUnread counts the partition from its journal and its offsets. Only the time of its last write can show that
+// messages have expired or precede read_from.
+func (p *storedPartition) countUnread(lastWrite time.Time) *partitionCount {
+	moves := p.moves()
+	if moves == 0 && !lastWrite.IsZero() && lastWrite.UnixMilli() < p.queue.liveSince(p.now()) {
+		p.machine.Step(p.now(), lease.Input{Kind: lease.Sweep, Upto: p.end})
+	}
+
+	t := &partitionCount{hasMoves: moves > 0, partial: true}
+	t.take(p.machine, p.end)
+	t.until = min(t.until, p.now()+storedValidity.Milliseconds())
+	return t
 }
 
 // loadAndCount loads the first messages and counts the partition. After an error, it counts what is known.

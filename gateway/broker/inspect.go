@@ -75,7 +75,7 @@ func (b *Broker) count(ctx context.Context, q *catalog.Queue, spec consumer.Spec
 		}
 	}
 
-	depth, err := b.Consumer.Depth(ctx, b.specForInspection(ctx, q, spec))
+	depth, err := depthHere(ctx, b, q, spec)
 	return outcome{depth: depth, err: err}
 }
 
@@ -115,7 +115,7 @@ func sumDepths(ctx context.Context, q *catalog.Queue, count func(context.Context
 // Partitions returns the state of a queue's partitions as this gateway sees it, without starting to consume them.
 func (b *Broker) Partitions(ctx context.Context, q *catalog.Queue) consumer.Overview {
 	shards := b.QueueOf(q).eachShard(func(s *Queue) consumer.Overview {
-		return b.Consumer.Overview(ctx, b.specForInspection(ctx, q, s.spec))
+		return b.Consumer.Overview(ctx, specForMonitoring(ctx, b, q, s.spec))
 	})
 	return mergeOverviews(shards)
 }

@@ -106,12 +106,15 @@ func (b *Broker) runCounts(ctx context.Context, q *Queue, op operation) outcome 
 		return outcome{depth: consumer.Depth{Counts: counts}, err: err}
 	}
 
-	counts, err := b.Consumer.CountsAt(ctx, b.specForInspection(ctx, &q.Queue, q.spec), consumerOffsets(q, op.offsets))
+	// An autoscaler needs the exact counts of a queue, but a discovered, unused one has no workers yet.
+	spec := b.specForInspection(ctx, &q.Queue, q.spec)
+	spec.SparesReads = spec.MayBeForeign && !b.Consumer.Open(spec) && sparesReads(b, &q.Queue, &spec) && b.Catalog.OnlyFound(ctx, &q.Queue)
+	counts, err := b.Consumer.CountsAt(ctx, spec, consumerOffsets(q, op.offsets))
 	return outcome{depth: consumer.Depth{Counts: counts}, err: err}
 }
 
 func (b *Broker) runDepth(ctx context.Context, q *Queue, _ operation) outcome {
-	depth, err := b.Consumer.Depth(ctx, b.specForInspection(ctx, &q.Queue, q.spec))
+	depth, err := depthHere(ctx, b, &q.Queue, q.spec)
 	o := outcome{depth: depth, writes: new(b.OwnWrites(&q.Queue)), err: err}
 
 	if at, byMessageRate := b.lastThrottledHere(q.Topic); !at.IsZero() {

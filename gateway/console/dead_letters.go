@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/operator"
 	"sqsgate/gateway/sns/topics"
@@ -19,6 +20,9 @@ type deadLetters struct {
 	Tasks        []catalog.Task // newest first
 	Destinations destinations
 	Copies       copyWarnings
+	// Unsearched means that the page has not looked for earlier dead letters, because other queues share the topic's read
+	// quota.
+	Unsearched bool
 	// OwnTopic reports that the queue's redrive policy has no effect, because it targets the queue's own topic.
 	OwnTopic bool
 	// Republished reports that the redrive policy has no effect, because an SNS topic would deliver the
@@ -64,7 +68,10 @@ func (c *Console) deadLettersView(ctx context.Context, r *http.Request, p *page)
 	d.OwnTopic = target.Topic == p.Queue.Topic
 	d.Republished = topics.SubscribersIn(c.opts.Catalog).Republishes(p.Queue.DeadLetter.Target, p.Queue.Name)
 	d.IsTarget = len(p.Queue.DeadLetter.Sources)+len(p.Queue.DeadLetter.Subscriptions)+len(d.Tasks) > 0
-	d.IsTarget = d.IsTarget || isLiveUpdate(r) || c.holdsDeadLetters(ctx, r) // Only the page of a target has live updates.
+	d.IsTarget = d.IsTarget || isLiveUpdate(r) // Only the page of a target has live updates.
+	path, _ := api.SplitName(p.Queue.Name)
+	d.Unsearched = !d.IsTarget && r.URL.RawQuery == "" && len(c.opts.Catalog.SNS().Sharing(path)) > 1
+	d.IsTarget = d.IsTarget || (!d.Unsearched && c.holdsDeadLetters(ctx, r))
 	if d.IsTarget && !isLiveUpdate(r) {
 		d.Destinations = c.destinationsOf(p.Queue)
 		d.Copies = copyWarnings{Link: copyWarningsLink(p.Queue.Name, operator.Copies{}), Deferred: true}

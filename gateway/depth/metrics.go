@@ -61,7 +61,8 @@ type Options struct {
 // time. For an unloaded queue that has changed, it also spends up to a second reading the journal and, per
 // partition, up to 2,000 visible messages or 1 MiB, and 16 MiB of delayed messages. Later messages count as
 // visible. YDB returns a whole storage blob for even a small read, so a backlog that only grows is reread only
-// after five minutes, and then once an hour.
+// after five minutes, and then once an hour. Under a read quota, it reads only the journal while another queue of the
+// topic may be in use.
 //
 // At most every readersInterval, a refresh also describes each topic, and measures the consumers of other applications.
 type Metrics struct {

@@ -1,0 +1,53 @@
+package broker
+
+import (
+	"context"
+	"slices"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+	snsentry "sqsgate/internal/sns/entry"
+)
+
+// All queues of a topic share one read quota, and even a small backlog read costs a whole storage blob of it. While one of
+// them may be in use, monitoring therefore counts without reading messages.
+
+// sparesReads reports whether a count that reads the topic of q could delay the messages of a queue. spec selects a shard.
+func sparesReads(b *Broker, q *catalog.Queue, spec *consumer.Spec) bool {
+	if !b.ReadQuota || snsentry.Is(q.Name) { // A subscription has no YDB consumer whose description gives an age.
+		return false
+	}
+
+	path, _ := api.SplitName(q.Name)
+	return b.Consumer.Open(*spec) || slices.ContainsFunc(b.Catalog.SNS().Sharing(path), func(other catalog.Queue) bool {
+		return other.Name != q.Name && (b.IsOpen(&other) || len(b.OtherOwners(&other)) > 0)
+	})
+}
+
+// specForMonitoring is Broker.specForInspection for a count that must delay no message.
+func specForMonitoring(ctx context.Context, b *Broker, q *catalog.Queue, spec consumer.Spec) consumer.Spec {
+	spec = b.specForInspection(ctx, q, spec)
+	spec.SparesReads = sparesReads(b, q, &spec)
+	return spec
+}
+
+// depthHere counts the messages of a shard or a subscription at this gateway. If the oldest message may not have been read,
+// its age is the lag of the queue's YDB consumer.
+func depthHere(ctx context.Context, b *Broker, q *catalog.Queue, spec consumer.Spec) (consumer.Depth, error) {
+	spec = specForMonitoring(ctx, b, q, spec)
+	d, err := b.Consumer.Depth(ctx, spec)
+	if err != nil || !spec.SparesReads || d.Counts == (consumer.Counts{}) {
+		return d, err
+	}
+	if !d.Oldest.IsZero() && b.Consumer.Open(spec) {
+		return d, nil
+	}
+
+	lag, err := b.Catalog.Lag(ctx, q, q.Consumer)
+	oldest := b.Clock.Server().Add(-min(lag.Age, spec.Settings.Retention))
+	if d.Oldest.IsZero() || oldest.Before(d.Oldest) {
+		d.Oldest = oldest
+	}
+	return d, err
+}
