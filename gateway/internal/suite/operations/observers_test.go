@@ -200,10 +200,13 @@ func readOnlyRoutes(t *testing.T, port http.Handler, pages *console.Console) (ro
 	return slices.Compact(routes)
 }
 
-// pathOfRoute replaces the variables of a route.
+// pathOfRoute replaces the variables of a route, and adds the parameters that it requires.
 func pathOfRoute(route, queue string) string {
 	if strings.Contains(route, "/topics/") {
 		queue = "events"
+	}
+	if strings.Contains(route, "readers/") {
+		route += "?reader=ledger"
 	}
 	path := regexp.MustCompile(`\{name[^}]*\}`).ReplaceAllString(route, queue)
 	return regexp.MustCompile(`\{list:([^}]*)\}|\{\$\}`).ReplaceAllString(path, "$1")
