@@ -139,6 +139,7 @@ func goldenExchanges() []exchange {
 		{"peek at a waiting dead letter", operation{kind: opPeek, peek: &forward.Peek{Max: 1, BodyLimit: 1}}, outcome{peeked: waiting}},
 		{"incomplete ranking", operation{kind: opPeek, peek: ranking}, outcome{peeked: &Page{Incomplete: true, Counted: true}}},
 		{"search", operation{kind: opPeek, peek: search}, outcome{peeked: page}},
+		{"search with its cost", operation{kind: opPeek, peek: search}, outcome{peeked: &Page{Scanned: 1, Bytes: 2}}},
 		{"report", operation{kind: opReport, target: 5}, outcome{report: report}},
 		{"report of progress", operation{kind: opReport}, outcome{report: &topics.Report{Progress: progress}}},
 		{"report on one subscription", operation{kind: opReport, only: 5}, outcome{report: &topics.Report{Progress: progress}}},
