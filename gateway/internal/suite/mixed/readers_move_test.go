@@ -1,8 +1,10 @@
 package mixed_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -192,5 +194,61 @@ func TestSkippedMessagesCountAsNotGiven(t *testing.T) {
 		if got, written := began(), l.rounds[0].Add(time.Second); !got.After(written) {
 			t.Errorf("the reader gets all messages from %v on, but has skipped one of %v", got, written)
 		}
+	})
+}
+
+func TestRefusedSeekMovesNoPartition(t *testing.T) {
+	t.Parallel()
+	runSplitQueue(t, topicd.Profile244, func(t *testing.T, l *splitQueue) {
+		testcheck.Must(t, l.Control.Split(ledgerTopic, 4))
+		l.seek("ledger", "end", len(l.sent), 0)
+
+		// Partitions 2 and 3 could be moved back, but 4 is finished.
+		l.wantRefusal("seek?reader=ledger&to="+l.timeOf(5), http.StatusConflict, "before 25.1.2")
+	})
+}
+
+// Before 25.1.2, a reader can commit in a child while its parent has a backlog.
+func TestOffsetInAChildSurvivesASkipButNotASeek(t *testing.T) {
+	t.Parallel()
+	runSplitQueue(t, topicd.Profile244, func(t *testing.T, l *splitQueue) {
+		testcheck.Must(t, l.db.Topic().CommitOffset(t.Context(), ledgerQueue, 2, "ledger", 3))
+		l.apply("skip?reader=ledger&partition=0&offset=0")
+		if got, want := l.committed("ledger"), []int64{1, 0, 3, 0, 0}; !slices.Equal(got, want) {
+			t.Errorf("the offsets are %v, want %v", got, want)
+		}
+
+		l.seek("ledger", "oldest", 0, 4)
+
+		// After an upgrade of YDB, a commit in the child would skip the parent's backlog, so the parent comes first.
+		testcheck.Must(t, l.db.Topic().CommitOffset(t.Context(), ledgerQueue, 2, "ledger", 3))
+		commits := make(chan int64, 10)
+		remove := l.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if commit, ok := p.Message.(*Ydb_Topic.CommitOffsetRequest); ok && p.Path == ledgerTopic {
+				commits <- commit.GetPartitionId()
+			}
+			return topicd.Fault{}
+		})
+		l.seek("ledger", "oldest", 0, 3)
+		remove()
+		if first := <-commits; first != 0 {
+			t.Errorf("the first commit names partition %d, want 0", first)
+		}
+		l.wantRead("ledger", l.sent)
+	})
+}
+
+func TestSeekOutlastsItsClient(t *testing.T) {
+	t.Parallel()
+	runSplitQueue(t, "", func(t *testing.T, l *splitQueue) {
+		port, err := admin.New(admin.Options{API: l.a.Server.Overview(), Local: true})
+		testcheck.Must(t, err)
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, cancel)
+
+		l.Control.Delay("CommitOffset", 1, 2*time.Second)
+		seek := "http://localhost/api/queues/" + ledgerQueue + "/readers/seek?reader=ledger&to=end"
+		port.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodPost, seek, nil))
+		l.wantRead("ledger", nil)
 	})
 }
