@@ -2,6 +2,7 @@ package ydb_test
 
 import (
 	"errors"
+	"math"
 	"slices"
 	"sync"
 	"testing"
@@ -10,8 +11,10 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Operations"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/anypb"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
@@ -252,5 +255,46 @@ func TestRetainedNeverGuesses(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestReaderBegan(t *testing.T) {
+	const created, version = 1_800_000_000, "1800000100"
+	describe := func(c *Ydb_Topic.Consumer, partitions ...ydb.Partition) *ydb.Description {
+		self := &Ydb_Scheme.Entry{CreatedAt: &Ydb.VirtualTimestamp{PlanStep: 1000*created + 500, TxId: 1}}
+		return &ydb.Description{Topic: &Ydb_Topic.DescribeTopicResult{Self: self, Consumers: []*Ydb_Topic.Consumer{c}}, Partitions: partitions}
+	}
+	at := func(seconds int64) time.Time { return time.Unix(created+seconds, 0) }
+	written := ydb.Partition{End: 1, LastWrite: at(200).Add(time.Millisecond)}
+	restarted := ydb.Partition{LastWrite: at(300)} // It has never had a message.
+	added := func(partitions ...ydb.Partition) string { return ydb.ReaderMark(describe(nil, partitions...))["_version"] }
+	moved := func(partitions ...ydb.Partition) int64 {
+		return ydb.MarkReaderBegin(describe(nil, partitions...), "c").GetSetReadFrom().GetSeconds()
+	}
+
+	for name, c := range map[string]struct {
+		version  string
+		readFrom int64
+		want     time.Time
+	}{
+		"added to an empty topic":      {version: added(restarted), want: at(0).Add(500 * time.Millisecond)},
+		"added after a write":          {version: added(written, restarted), want: at(201)},
+		"added after an unknown write": {version: added(written, ydb.Partition{End: 1}), want: time.Unix(math.MaxUint32, 0)},
+		"marked on an empty topic":     {readFrom: moved(restarted), want: at(0).Add(500 * time.Millisecond)},
+		"moved":                        {version: version, readFrom: moved(written), want: at(201)},
+		"moved after an unknown write": {readFrom: moved(ydb.Partition{End: 1}), want: at(599_999_999)},
+		"started later":                {version: version, readFrom: created + 150, want: at(151)},
+		"started earlier":              {version: version, readFrom: created - 150, want: at(100)},
+		"without marks":                {},
+		"only a start time":            {readFrom: created + 150},
+		"another application's values": {version: "7", readFrom: 1},
+		"made a queue":                 {version: version, readFrom: ydb.MarkQueue("c").GetSetReadFrom().GetSeconds()},
+	} {
+		d := describe(&Ydb_Topic.Consumer{
+			Name: "c", Attributes: map[string]string{"_version": c.version}, ReadFrom: &timestamppb.Timestamp{Seconds: c.readFrom},
+		})
+		if got := ydb.ReaderBegan(d.Topic, "c"); !got.Equal(c.want) {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
 	}
 }
