@@ -18,7 +18,8 @@
 //   - setter changes attributes (set.go);
 //   - verifier removes queues whose topic has disappeared (verify.go);
 //   - scanner periodically looks for such queues, for new topics, and for unfinished work (scan.go);
-//   - retainer sets how long topics keep messages (retention_sync.go), and retentionWatch checks that they still do;
+//   - retainer sets how long topics keep messages (retention_sync.go), and retentionWatch checks that they still do,
+//     and marks the consumers of queues (consumer_marks.go);
 //   - quota enforces the Limits (limits.go);
 //   - ownership tells whether a topic or consumer may belong to another application (foreign.go);
 //   - splitThresholds makes throttled FIFO partitions split (split_threshold.go).
