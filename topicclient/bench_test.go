@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"runtime"
@@ -27,28 +26,23 @@ import (
 	"sqsgate/topicd"
 )
 
-// serverVariable makes the test binary a topic server with the given latency, so that a benchmark's own process is only
-// the client.
+// serverVariable makes a benchmark serve as a topic server with the given latency, so that the process that is measured has
+// only the client.
 const serverVariable = "TOPICCLIENT_BENCH_SERVER"
 
-func TestMain(m *testing.M) {
-	latency, err := time.ParseDuration(os.Getenv(serverVariable))
-	if err != nil {
-		m.Run()
-		return
-	}
-	server, err := testserver.Open(topicd.Options{Latency: latency})
-	check(err)
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	check(err)
-	server.ListenOn(listener)
-	_, err = fmt.Fprintln(os.Stdout, listener.Addr())
-	check(err)
-	_, _ = io.Copy(io.Discard, os.Stdin) // It ends with the benchmark.
+func serveUntilInputEnds(b *testing.B, latency time.Duration) {
+	_, err := fmt.Fprintln(os.Stderr, testserver.Start(b, topicd.Options{Latency: latency}).Listen())
+	testcheck.Must(b, err)
+	_, err = io.Copy(io.Discard, os.Stdin)
+	testcheck.Must(b, err)
 }
 
 // inEachSetting runs a benchmark on a new topic of 1 and of 32 partitions, whose server is 0 and 20 ms away.
 func inEachSetting(b *testing.B, run func(b *testing.B, db *ydb.Driver)) {
+	if latency, err := time.ParseDuration(os.Getenv(serverVariable)); err == nil {
+		serveUntilInputEnds(b, latency)
+		return
+	}
 	for _, partitions := range []int64{1, 32} {
 		for _, latency := range []time.Duration{0, 20 * time.Millisecond} {
 			b.Run(fmt.Sprintf("partitions=%d/latency=%v", partitions, latency), func(b *testing.B) {
@@ -67,11 +61,11 @@ func inEachSetting(b *testing.B, run func(b *testing.B, db *ydb.Driver)) {
 }
 
 func startServerProcess(b *testing.B, latency time.Duration) *ydb.Driver {
-	server := exec.Command(os.Args[0])
+	server := exec.Command(os.Args[0], "-test.run=^$", "-test.bench=^BenchmarkWriter$", "-test.benchtime=1x")
 	server.Env = append(os.Environ(), serverVariable+"="+latency.String())
 	input, err := server.StdinPipe()
 	testcheck.Must(b, err)
-	output, err := server.StdoutPipe()
+	output, err := server.StderrPipe()
 	testcheck.Must(b, err)
 	testcheck.Must(b, server.Start())
 	b.Cleanup(func() {
