@@ -12,7 +12,7 @@ import (
 const (
 	// fifoLull is how long a FIFO batch waits for a further response, if one of its groups has a backlog.
 	fifoLull = 50 * time.Millisecond
-	// maxBusyGroups limits filling.recent.
+	// maxBusyGroups is the most late groups that do not yet count as a backlog of many.
 	maxBusyGroups = 10
 	// busyWaitDivisor gives the part of the handler's running time for which a busy group waits for other messages.
 	busyWaitDivisor = 10
@@ -168,9 +168,16 @@ func (w *Worker) bulkRunLocked(q *queueState, head *delivery) run {
 
 // waitLocked returns how much longer the ready messages wait for more.
 func (w *Worker) waitLocked() time.Duration {
+	lateGroups := 0
+	for _, d := range w.ready {
+		if w.isLate(d) {
+			lateGroups++
+		}
+	}
+
 	wait := w.opts.BulkWait
 	for _, d := range w.ready {
-		wait = min(wait, w.patienceLocked(d)-time.Since(d.received))
+		wait = min(wait, w.patienceLocked(d, lateGroups)-time.Since(d.received))
 	}
 	return wait
 }
@@ -180,8 +187,9 @@ func (w *Worker) waitLocked() time.Duration {
 // SQS returns nothing of a FIFO group while the Worker holds a part of it, so every wait delays the whole group. The
 // time in the queue therefore counts towards BulkWait. A late message has none left, but a backlog of many groups
 // should fill its batches, so it waits while other late ones keep arriving. The responses to extra receives are on their
-// way, however distant the server. Once a group comes round again, it hardly waits, and so keeps the pace of a Handler.
-func (w *Worker) patienceLocked(d *delivery) time.Duration {
+// way, however distant the server. If only a few groups are late, one that comes round again hardly waits, and so keeps
+// the pace of a Handler.
+func (w *Worker) patienceLocked(d *delivery, lateGroups int) time.Duration {
 	switch {
 	case w.filling.lastCall, !d.received.After(w.filling.flushed):
 		return 0
@@ -193,7 +201,7 @@ func (w *Worker) patienceLocked(d *delivery) time.Duration {
 	if w.extraReceives == 0 {
 		patience = min(patience, w.filling.lastLate.Sub(d.received)+fifoLull)
 	}
-	if d.busy {
+	if d.busy && lateGroups <= maxBusyGroups {
 		patience = min(patience, (w.jobTime / busyWaitDivisor).Truncate(time.Millisecond)) // Timers are no finer.
 	}
 	return patience

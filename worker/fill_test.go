@@ -133,6 +133,59 @@ func TestDistantFIFOBacklogOfManyGroupsFillsItsBatches(t *testing.T) {
 	}
 }
 
+// The group g has a backlog, and returns behind some late messages of other groups.
+func TestBusyGroupWaitsOnlyInABacklogOfManyGroups(t *testing.T) {
+	t.Parallel()
+	late := func(body, group string) types.Message {
+		m := inGroup(body, group)
+		m.Attributes["SentTimestamp"] = "0"
+		m.Attributes["ApproximateFirstReceiveTimestamp"] = "3600000"
+		return m
+	}
+	for others, want := range map[int]time.Duration{0: 10 * time.Millisecond, 9: 10 * time.Millisecond, 10: 50 * time.Millisecond} {
+		stubCase(t, strconv.Itoa(others), func(t *testing.T, s *stack, c *stub) {
+			var calls bulkCalls
+			s.run(worker.Options{Client: c, QueueURL: stubURL + ".fifo", Receivers: 1, BulkHandler: calls.taking(100 * time.Millisecond)})
+			c.responses <- received{messages: []types.Message{late("a", "g")}}
+			testcheck.Sleep(time.Second)
+
+			for i := range others {
+				c.responses <- received{messages: []types.Message{late(strconv.Itoa(i), strconv.Itoa(i))}}
+			}
+			c.responses <- received{messages: []types.Message{late("b", "g")}}
+			testcheck.Sleep(time.Second)
+
+			calls.expectSizes(t, 1, others+1)
+			if waited := calls.timeOf(1).Sub(c.begin) - time.Second; waited != want {
+				t.Errorf("the second batch waited %s, want %s", waited, want)
+			}
+		})
+	}
+}
+
+// Messages of other groups keep arriving, so there is no lull.
+func TestTimeInAFIFOQueueCountsTowardsBulkWait(t *testing.T) {
+	t.Parallel()
+	for queued, want := range map[int]time.Duration{0: time.Second, 700: 300 * time.Millisecond, 1000: 50 * time.Millisecond} {
+		stubCase(t, strconv.Itoa(queued), func(t *testing.T, s *stack, c *stub) {
+			var calls bulkCalls
+			s.run(worker.Options{Client: c, QueueURL: stubURL + ".fifo", Receivers: 1, BulkHandler: calls.taking(0)})
+			first := inGroup("a", "g")
+			first.Attributes["SentTimestamp"] = "0"
+			first.Attributes["ApproximateFirstReceiveTimestamp"] = strconv.Itoa(queued)
+			c.responses <- received{messages: []types.Message{first}}
+			for i := range 40 {
+				testcheck.Sleep(30 * time.Millisecond)
+				c.responses <- received{messages: []types.Message{inGroup(strconv.Itoa(i), strconv.Itoa(i))}}
+			}
+
+			if waited := calls.timeOf(0).Sub(c.begin); waited != want {
+				t.Errorf("the first batch waited %s, want %s", waited, want)
+			}
+		})
+	}
+}
+
 // The extra receive finds nothing, because the only group is blocked.
 func TestDistantFIFOBacklogOfOneGroupWaitsOnlyForItsShortPoll(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {

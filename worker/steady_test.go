@@ -3,11 +3,13 @@ package worker_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testsize"
@@ -96,4 +98,31 @@ func (tr traffic) measure(t *testing.T, kind string) (rate, batchSize float64) {
 		batchSize = float64(messages.Load()) / float64(calls.Load())
 	})
 	return rate, batchSize
+}
+
+// The backlog of an outage has a few messages of many groups, and many of one group.
+func TestUnevenBacklogFillsItsBatches(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const groups = 500
+		s := newDistantStack(t)
+		url := s.createLimited("q.fifo", 5)
+		s.sendInTurns(url, 50, 1)
+		s.sendInTurns(url, 3*groups, groups)
+		testcheck.Sleep(2 * time.Second)
+
+		var calls bulkCalls
+		for range 2 {
+			s.run(worker.Options{QueueURL: url, BulkHandler: calls.taking(storageLatency)})
+		}
+		testcheck.Sleep(5 * time.Second)
+
+		s.expect(url, "0", "0")
+		sizes := calls.sizes()
+		t.Log("the batches have", sizes)
+		if full := len(slices.DeleteFunc(sizes, func(size int) bool { return size < 100 })); full < 10 {
+			t.Errorf("%d batches are full, want at least 10 of the possible 15", full)
+		}
+	})
 }
