@@ -65,7 +65,7 @@ func run(endpoint, database string) error {
 	if err != nil {
 		return fmt.Errorf("connecting to the Topic API: %w", err)
 	}
-	defer db.Close(ctx)
+	defer db.Close(context.WithoutCancel(ctx))
 	if err := addConsumer(ctx, db); err != nil {
 		return fmt.Errorf("adding the consumer: %w", err)
 	}
@@ -118,7 +118,7 @@ func write(ctx context.Context, db *ydb.Driver, compression topicclient.Compress
 	if err != nil {
 		return err
 	}
-	defer writer.Close(ctx)
+	defer writer.Close(context.WithoutCancel(ctx))
 	return writer.Write(ctx, topicclient.Message{Body: []byte(body), GroupID: group})
 }
 
@@ -131,7 +131,7 @@ func read(ctx context.Context, db *ydb.Driver) error {
 	if err != nil {
 		return err
 	}
-	defer reader.Close(ctx)
+	defer reader.Close(context.WithoutCancel(ctx))
 
 	analytics := topicclient.Consumer{Driver: db, Name: consumer}
 	for {

@@ -40,13 +40,13 @@ func run(ctx context.Context, database, topic, consumer string, count int) error
 	if err != nil {
 		return fmt.Errorf("connecting to the Topic API: %w", err)
 	}
-	defer db.Close(ctx)
+	defer db.Close(context.WithoutCancel(ctx))
 
 	reader, err := topicclient.OpenReader(starting, topicclient.ReaderOptions{Driver: db, Topic: topic, Consumer: consumer, AddConsumer: true})
 	if err != nil {
 		return err
 	}
-	defer reader.Close(ctx)
+	defer reader.Close(context.WithoutCancel(ctx))
 	return printMessages(ctx, reader, count)
 }
 

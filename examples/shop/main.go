@@ -48,7 +48,7 @@ func run(database, command string) error {
 	if err != nil {
 		return fmt.Errorf("connecting to the Topic API: %w", err)
 	}
-	defer db.Close(ctx)
+	defer db.Close(context.WithoutCancel(ctx))
 
 	if command == "write" {
 		return write(ctx, db)

@@ -20,7 +20,7 @@ func write(ctx context.Context, db *ydb.Driver) error {
 	if err != nil {
 		return err
 	}
-	defer writer.Close(ctx)
+	defer writer.Close(context.WithoutCancel(ctx))
 
 	for _, e := range events {
 		headers := map[string]string{"tenant": e.tenant}
