@@ -1,23 +1,30 @@
 package docs
 
 import (
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 )
 
-// The Go code of the page is that of examples/shop, which an end-to-end test runs.
-func TestPipelineSnippetsAreInTheExample(t *testing.T) {
-	example := strings.ReplaceAll(read(t, "../examples/shop/main.go")+read(t, "../examples/shop/write.go")+read(t, "../examples/shop/read.go"), "\t", "")
-	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read(t, "pipeline.md"), -1)
-	if len(blocks) == 0 {
-		t.Fatal("the page has no snippets")
-	}
+// The Go code of each page is that of an example, which an end-to-end test runs.
+func TestSnippetsAreInTheirExamples(t *testing.T) {
+	for page, program := range map[string]string{"pipeline.md": "shop", "billing.md": "billing"} {
+		files, err := filepath.Glob("../examples/" + program + "/*.go")
+		blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read(t, page), -1)
+		if err != nil || len(blocks) == 0 {
+			t.Fatalf("%s has %d snippets: %v", page, len(blocks), err)
+		}
 
-	for _, block := range blocks {
-		for part := range strings.SplitSeq(block[1], "// ...\n") {
-			if !strings.Contains(example, strings.ReplaceAll(part, "\t", "")) {
-				t.Errorf("pipeline.md shows code that the example lacks:\n%s", part)
+		var example string
+		for _, file := range files {
+			example += strings.ReplaceAll(read(t, file), "\t", "")
+		}
+		for _, block := range blocks {
+			for part := range strings.SplitSeq(block[1], "// ...\n") {
+				if !strings.Contains(example, strings.ReplaceAll(part, "\t", "")) {
+					t.Errorf("%s shows code that the example lacks:\n%s", page, part)
+				}
 			}
 		}
 	}
