@@ -31,7 +31,7 @@ type addresses struct {
 	Peer  string `json:"peer"`
 }
 
-// proc is one running sqsgate.
+// proc is one running program, usually sqsgate.
 type proc struct {
 	name string
 	cmd  *exec.Cmd
@@ -80,18 +80,12 @@ func launchCommand(t testing.TB, name string, log *tail, command ...string) (*pr
 	t.Helper()
 	ready := filepath.Join(t.TempDir(), "ready.json")
 	cmd := exec.Command(command[0], append(command[1:len(command):len(command)], "--ready-file", ready)...)
-	cmd.Stdout, cmd.Stderr = log, log
 	cmd.Env = append(os.Environ(), "SQSGATE_STOP_DELAY=200ms") // there is no load balancer
-	_, _ = fmt.Fprintf(log, "--- %s %v\n", name, cmd.Args[1:]) // writing to a tail never fails
 	endWithTests(cmd)
-	if err := cmd.Start(); err != nil {
+	p, err := startProcess(name, cmd, log)
+	if err != nil {
 		return nil, err
 	}
-	p := &proc{name: name, cmd: cmd, log: log, exited: make(chan struct{})}
-	go func() {
-		defer close(p.exited)
-		p.err = cmd.Wait()
-	}()
 
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
@@ -115,6 +109,22 @@ func launchCommand(t testing.TB, name string, log *tail, command ...string) (*pr
 			return nil, fmt.Errorf("not ready after %v", readyTimeout)
 		}
 	}
+}
+
+// startProcess starts any program, with its output in log.
+func startProcess(name string, cmd *exec.Cmd, log *tail) (*proc, error) {
+	cmd.Stdout, cmd.Stderr = log, log
+	_, _ = fmt.Fprintf(log, "--- %s %v\n", name, cmd.Args[1:]) // writing to a tail never fails
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+
+	p := &proc{name: name, cmd: cmd, log: log, exited: make(chan struct{})}
+	go func() {
+		defer close(p.exited)
+		p.err = cmd.Wait()
+	}()
+	return p, nil
 }
 
 // kill sends SIGKILL and waits for the process to exit.

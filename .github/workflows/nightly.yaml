@@ -28,6 +28,7 @@ jobs:
           - sim SIM_SEEDS=0 SIM_FLEETS=5 SIM_COUNT=25
           - workloads SIM_FIRST=${{ github.run_number }}000
           - e2e GATEWAYS=3
+          - billing OUTAGE=10m
           - limits
           - test-race
           - test-modes
@@ -49,6 +50,11 @@ jobs:
         run: |
           sudo apt-get update -qq
           sudo apt-get install -y -qq --no-install-recommends nginx haproxy
+      - name: Install PostgreSQL, which the billing example uses
+        if: startsWith(matrix.target, 'billing')
+        run: |
+          sudo apt-get update -qq
+          sudo apt-get install -y -qq --no-install-recommends postgresql
       - run: ${{ startsWith(matrix.target, 'e2e') && '.github/with-net-admin' || '' }} make ${{ matrix.target }} BUILDFLAGS=-trimpath PGO=cmd/sqsgate/bench.pgo
       - name: Keep the input that failed a fuzz test
         if: failure() && startsWith(matrix.target, 'fuzz')
