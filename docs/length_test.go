@@ -3,6 +3,7 @@ package docs
 import (
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -12,7 +13,7 @@ import (
 const (
 	pathPages      = 10
 	maxPathWords   = 15_000
-	maxManualWords = 80_000
+	maxManualWords = 86_000
 )
 
 // The index opens with a numbered path, which a newcomer reads in full.
@@ -36,13 +37,41 @@ func TestPathIsShort(t *testing.T) {
 }
 
 func TestManualIsShort(t *testing.T) {
-	pages, err := filepath.Glob("*.md")
-	if err != nil || len(pages) == 0 {
-		t.Fatalf("found %d pages: %v", len(pages), err)
-	}
-
-	if got := countWords(t, pages); got > maxManualWords {
+	if got := countWords(t, usersPages(t)); got > maxManualWords {
 		t.Errorf("the manual has %d words, want at most %d; remove repetition, or describe mechanisms beside their code", got, maxManualWords)
+	}
+}
+
+// usersPages returns the README, the earlier upgrade steps, the pages of this directory, and all pages below cmd
+// and examples.
+func usersPages(t *testing.T) (pages []string) {
+	t.Helper()
+	for _, page := range sourceFiles(t, ".md") {
+		name := filepath.ToSlash(page)
+		if usersPage.MatchString(strings.TrimPrefix(name, root+"/")) {
+			pages = append(pages, page)
+		}
+	}
+	return pages
+}
+
+var usersPage = regexp.MustCompile(`^(README|UPGRADING-EARLIER|docs/[^/]+|cmd/.+|examples/.+)\.md$`)
+
+func TestUsersPagesAreFound(t *testing.T) {
+	pages := usersPages(t)
+	for name, want := range map[string]bool{
+		"README.md":             true,
+		"UPGRADING-EARLIER.md":  true,
+		"docs/limits.md":        true,
+		"cmd/sqsload/README.md": true,
+		"examples/README.md":    true,
+		"CONTRIBUTING.md":       false,
+		"docs/adr/README.md":    false,
+		"e2e/sdk/README.md":     false,
+	} {
+		if got := slices.Contains(pages, filepath.Join(root, name)); got != want {
+			t.Errorf("%s counts as a page for users: %t, want %t", name, got, want)
+		}
 	}
 }
 
