@@ -269,8 +269,19 @@ func (b *browser) emulate(width int64, scheme string) {
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	// Charts follow the width in the next frame.
+	b.awaitFrame() // Charts follow the width in the next frame.
+}
+
+func (b *browser) awaitFrame() {
+	b.t.Helper()
 	run(b, chromedp.Evaluate[chromedp.Void](`new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))`, chromedp.EvalAwaitPromise))
+}
+
+// awaitWarnings waits for the warnings that a dialog loads when it opens, because they move its buttons.
+func (b *browser) awaitWarnings() {
+	b.t.Helper()
+	b.awaitFrame()
+	b.await(`!document.querySelector("dialog .htmx-request")`)
 }
 
 // inspect checks the page at both widths. If SCREENSHOTS names a directory, it saves the page there

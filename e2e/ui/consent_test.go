@@ -93,6 +93,7 @@ func TestCancelResetsItsDialog(t *testing.T) {
 		for name := range strings.FieldsSeq(b.script(`return [...document.querySelectorAll("dialog")].map((e) => e.id).join(" ")`)) {
 			contents := func() string {
 				b.click("[data-dialog=" + name + "]")
+				b.awaitWarnings()
 				return b.script(`const form = document.querySelector("#` + name + ` form");
 					return JSON.stringify([[...new FormData(form)], form.querySelectorAll("[aria-invalid], .problem, [role=alert]").length])`)
 			}

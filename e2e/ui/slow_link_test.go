@@ -168,6 +168,7 @@ func (b *browser) prepare(name string) (form, submit string) {
 		if (!form.closest("dialog[open]")) document.querySelector("[data-dialog=` + name + `]")?.click();
 		for (const group of form.querySelectorAll("details")) group.open = true;
 		for (const field of form.querySelectorAll(":required")) field.value = "1"`)
+	b.awaitWarnings()
 	return form, submit
 }
 
