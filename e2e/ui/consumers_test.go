@@ -31,6 +31,10 @@ func TestLaggingConsumer(t *testing.T) {
 
 	s.addConsumer("orders", "nightly")
 	b.see("#consumers", "nightly")
+
+	// A change that the gateway would refuse is not offered.
+	b.open(http.StatusConflict, "/ui/queues/orders@shop/messages/delete?contains=paid")
+	b.see("#failure", "sqsgate readers skip")
 }
 
 // addConsumer adds a consumer with default settings through the Topic API.

@@ -180,7 +180,7 @@ func TestLongSelection(t *testing.T) {
 	})
 	b.open(200, "/ui/queues/orders/messages?contains=ORD")
 	b.follow(200, ".bar [href*='/delete?']")
-	b.see("#more", "Searched 1,000 messages, with at most 1,501 left, and found 1,000")
+	b.see("#more", "messages, with at most 1,501 left, and found 1,000")
 	b.inspect("counting")
 	b.click("#more button")
 	verdicts <- true

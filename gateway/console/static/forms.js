@@ -115,7 +115,7 @@
     }
     if (form.elements.confirm) form.elements.confirm.value = "";
     form.parentElement.showModal();
-    if (form.matches(":valid")) form.querySelector("h2").focus(); // In a field, a repeated Enter would submit the form.
+    (form.querySelector(":invalid") ?? form.querySelector("h2")).focus(); // In a complete form's field, a repeated Enter would submit it.
   });
 
   // The browser asks before it leaves input or an unfinished change. leaving is the form that the next page takes over.
