@@ -74,7 +74,7 @@ func (pg *postgres) createDirectory() {
 		return
 	}
 
-	dir, err := os.MkdirTemp("/tmp", "sqsgate-postgres-") //nolint:usetesting // Another user cannot enter root's t.TempDir.
+	dir, err := os.MkdirTemp("/tmp", "sqsgate-postgres-") // Another user cannot enter root's t.TempDir.
 	testcheck.Must(pg.t, err)
 	pg.t.Cleanup(func() { testcheck.Must(pg.t, os.RemoveAll(dir)) })
 	testcheck.Must(pg.t, os.Chown(dir, nobodyID, nobodyID))

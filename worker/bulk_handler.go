@@ -19,7 +19,8 @@ import (
 //
 // A call fails if it panics, exceeds Options.HandlerTimeout or returns the wrong number of outcomes.
 // It then deletes nothing. The Worker logs the failure, and calls the handler again with each tenth of
-// the batch, and so on. That uses up no attempts. Only a message that fails alone counts as [Unfinished].
+// the batch, and so on. That uses up no attempts. Only a message that fails alone counts as [Unfinished],
+// or waits, if the handler has returned [Wait] after its time limit.
 //
 // A handler may also retry a whole batch because of one message. If that keeps happening, the Worker
 // occasionally divides the batch in the same way, to free the other messages.

@@ -59,7 +59,7 @@ func (d *delivery) queued() time.Duration {
 	return max(d.message.FirstReceived.Sub(d.message.Sent), 0)
 }
 
-// isLate reports whether d shows that its FIFO group has a backlog.
+// isLate reports whether d has spent BulkWait in a FIFO queue, which shows that its group has a backlog.
 func (w *Worker) isLate(d *delivery) bool { return d.queue.fifo && d.queued() >= w.opts.BulkWait }
 
 // needsOwnCallLocked reports whether the received message d must be kept from its neighbors. A call that ends the

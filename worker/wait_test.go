@@ -140,7 +140,7 @@ func TestStopEndsAWaitAndCostsOneReceive(t *testing.T) {
 }
 
 func TestWaitEndsWithTheTwelveHoursOfALease(t *testing.T) {
-	stubCase(t, "Handler", func(t *testing.T, s *stack, c *stub) {
+	stubCase(t, "Handler", func(_ *testing.T, s *stack, c *stub) {
 		c.deliver(1, "a")
 		db := new(database)
 		o := worker.Options{Client: c, QueueURL: stubURL, Visibility: 10 * time.Hour}
