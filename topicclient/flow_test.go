@@ -111,7 +111,10 @@ func TestLoopGivesIdlePartitionsATurnAfterEachBatch(t *testing.T) {
 		var done tally
 		r := e.open(topicclient.ReaderOptions{BufferBytes: smallBuffer})
 		go func() {
-			for batch := range r.Batches(t.Context(), topicclient.BatchOptions{MaxMessages: 2}) {
+			for batch, err := range r.Batches(t.Context(), topicclient.BatchOptions{MaxMessages: 2}) {
+				if err != nil && t.Context().Err() == nil {
+					t.Error(err)
+				}
 				_ = slowBacklog(&done, time.Second)(t.Context(), batch) // It never fails.
 			}
 		}()

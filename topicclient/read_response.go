@@ -162,7 +162,7 @@ func setText(to *string, text []byte) {
 // fields steps through the fields of an encoded message.
 type fields struct {
 	rest   []byte
-	number protowire.Number
+	number int
 	varint int64  // if the field is an integer
 	bytes  []byte // if the field is a string or a message
 }
@@ -174,7 +174,7 @@ func (f *fields) next(err *error) bool {
 	}
 	number, kind, size := protowire.ConsumeTag(f.rest)
 	value := f.rest[max(0, size):]
-	*f = fields{number: number}
+	*f = fields{number: int(number)}
 	switch {
 	case size < 0:
 	case kind == protowire.VarintType:
@@ -196,7 +196,7 @@ func (f *fields) next(err *error) bool {
 }
 
 // varintField returns an integer field of a message, or 0 if it is absent or the message is malformed.
-func varintField(message []byte, number protowire.Number) int64 {
+func varintField(message []byte, number int) int64 {
 	var ignored error
 	for f := (fields{rest: message}); f.next(&ignored); {
 		if f.number == number {

@@ -12,7 +12,6 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
 
 	"sqsgate/codec"
-
 	topicapi "sqsgate/internal/ydb"
 )
 
