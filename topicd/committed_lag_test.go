@@ -19,7 +19,7 @@ func (ts *testServer) lags(t *testing.T) (out []time.Duration) {
 
 func TestCommittedLag(t *testing.T) {
 	for profile, want := range map[Profile][4]string{
-		"":         {"[5s 3s 0s 5s]", "[1s 3s 0s 3s]", "[1s 0s 0s 1s]", "[0s 0s 0s 0s]"},
+		"":         {"[5s 3s 0s 0s]", "[1s 3s 0s 0s]", "[1s 0s 0s 0s]", "[0s 0s 0s 0s]"},
 		Profile251: {"[5s 3s 0s 5s]", "[1s 3s 0s 3s]", "[1s 0s 0s 1s]", "[24h0m0s 0s 0s 24h0m0s]"},
 		Profile244: {"[0s 0s 0s 0s]", "[0s 0s 0s 0s]", "[0s 0s 0s 0s]", "[0s 0s 0s 0s]"},
 	} {

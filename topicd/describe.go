@@ -197,7 +197,9 @@ func (c *topicConfig) consumerStats(consumer string) *Ydb_Topic.Consumer_Consume
 	read := new(Ydb_Topic.MultipleWindowsStat)
 	var lag time.Duration
 	for _, p := range c.parts {
-		lag = max(lag, p.committedLag(consumer))
+		if p.topic.srv.rules.cluster { // The embedded server's sends wait for this description, so it must read no message.
+			lag = max(lag, p.committedLag(consumer))
+		}
 		w := p.bytesRead(consumer)
 		read.PerMinute += w.GetPerMinute()
 		read.PerHour += w.GetPerHour()
