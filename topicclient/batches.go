@@ -134,7 +134,7 @@ func (r *Reader) fill(ctx context.Context, b *batch, next claim, opts BatchOptio
 			return false
 		}
 		if b.messages == nil {
-			b.messages = make([]Received, 0, min(len(c.entries), 1+opts.MaxBytes/max(1, size)))
+			b.messages = make([]Received, 0, 1+min(len(c.entries)-1, opts.MaxBytes/max(1, size)))
 			b.first = m
 		}
 		b.messages = append(b.messages, m)

@@ -21,7 +21,8 @@ var ErrPosition = errors.New("the stored position does not fit the topic")
 // transaction fail if the stored position is beyond the batch's first offset.
 //
 // The Reader never commits beyond a position. If one is behind the commit, as after a restore of the database, it fails
-// with [ErrPosition], unless the messages in between have expired. A position ahead of the commit wins.
+// with [ErrPosition]. A partition without a position only logs a warning if all the messages below its commit have been
+// removed, because a new consumer begins like that. A position ahead of the commit wins.
 //
 // The functions are called concurrently for different partitions, and are retried after an error.
 type Positions struct {
@@ -39,11 +40,8 @@ type Positions struct {
 func (r *Reader) startPosition(ctx context.Context, d *topicapi.Description, partition, end int64) (position int64, err error) {
 	// An ancestor's own Reader would notice too, but perhaps only after this partition has overtaken its messages.
 	for _, id := range append(ancestorsOf(d, partition), partition) {
-		if position, err = r.positions.Load(ctx, id); err != nil {
-			return 0, fmt.Errorf("loading the position of partition %d: %w", id, err)
-		}
-		if p := d.Partition(id); max(position, p.Start) < p.Committed {
-			return 0, r.behindError(id, position, p.Committed)
+		if position, err = r.checkedPosition(ctx, d, d.Partition(id)); err != nil {
+			return 0, err
 		}
 	}
 
@@ -52,10 +50,43 @@ func (r *Reader) startPosition(ctx context.Context, d *topicapi.Description, par
 		return 0, fmt.Errorf("%w: partition %d has the position %d, but ends at %d; if the topic was recreated, delete the stored positions",
 			ErrPosition, partition, position, p.End)
 	}
-	if position > 0 && position < p.Start {
-		r.warn("messages after the stored position have expired", slog.Int64("partition", partition), slog.Int64("position", position), slog.Int64("start", p.Start))
-	}
 	return position, nil
+}
+
+// checkedPosition loads a position, and moves it past the messages that the topic has removed unread.
+func (r *Reader) checkedPosition(ctx context.Context, d *topicapi.Description, p *topicapi.Partition) (int64, error) {
+	position, err := r.positions.Load(ctx, p.ID)
+	if err != nil {
+		return 0, fmt.Errorf("loading the position of partition %d: %w", p.ID, err)
+	}
+
+	mayBeNew := position == 0 && p.Committed <= p.Start // YDB can begin a consumer at a partition's start.
+	switch {
+	case position >= p.Committed || mayBeNew:
+	case position >= p.Start:
+		return 0, r.behindError(p.ID, position, p.Committed)
+	default:
+		return 0, fmt.Errorf("%w: partition %d has the position %d, but is finished up to %d, and has removed the messages below %d; "+
+			`to go on without those, store that offset as the position, stop all readers and run "sqsgate readers seek QUEUE %s --to oldest"`,
+			ErrPosition, p.ID, position, p.Committed, p.Start, r.consumer.Name)
+	}
+	if position >= p.Start {
+		return position, nil
+	}
+
+	isNew := position == 0 && (p.Committed == 0 || r.addedConsumer)
+	if !isNew {
+		r.warn("messages after the stored position have expired", slog.Int64("partition", p.ID), slog.Int64("position", position), slog.Int64("start", p.Start))
+	}
+	if position == 0 && !d.ReadFrom.IsZero() && p.Start < p.End {
+		return 0, nil // More messages that precede StartAt may expire, without any loss.
+	}
+
+	// The server may raise the commit to the start, which must not look like a restore later.
+	if err := r.positions.Store(ctx, p.ID, p.Start); err != nil {
+		return 0, fmt.Errorf("storing the position of partition %d: %w", p.ID, err)
+	}
+	return p.Start, nil
 }
 
 func (r *Reader) behindError(partition, position, committed int64) error {

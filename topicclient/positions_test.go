@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -120,16 +121,67 @@ func TestPositionBehindTheCommitEndsTheReader(t *testing.T) {
 		}
 		e.wantPositionError(e.runLedger(newLedger(map[int64]int64{0: 2, 1: 2}), topicclient.ReaderOptions{}), "partition 1", "ends at 1")
 
-		// The gap no longer has anything to read.
+		// The topic has removed what the restored database lacks.
 		testcheck.Must(t, e.Control.Expire(eventsTopic))
 		e.write(1, "d")
-		logger, log := newLogger()
 		l := newLedger(map[int64]int64{0: 1})
-		testcheck.Must(t, e.runLedger(l, topicclient.ReaderOptions{Logger: logger}))
+		e.wantPositionError(e.runLedger(l, topicclient.ReaderOptions{}), "partition 0", "removed the messages below 2")
+		l.wantBodies(t, "")
+
+		l.set(0, 2)
+		testcheck.Must(t, e.runLedger(l, topicclient.ReaderOptions{}))
 		l.wantBodies(t, "d")
-		if log.Count("have expired", "partition=0 position=1") != 1 {
-			t.Errorf("got the log %s", log)
+	})
+}
+
+func TestEmptyDatabaseIsWarnedOfRemovedMessagesOnce(t *testing.T) {
+	t.Parallel()
+	inReaderProfiles(t, 1, func(t *testing.T, e events) {
+		e.write(0, "a", "b")
+		testcheck.Must(t, e.runLedger(newLedger(nil), topicclient.ReaderOptions{}))
+		testcheck.Must(t, e.Control.Expire(eventsTopic))
+
+		logger, log := newLogger()
+		l := newLedger(nil)
+		for range 2 {
+			testcheck.Must(t, e.runLedger(l, topicclient.ReaderOptions{Logger: logger}))
 		}
+		if log.Count("have expired", "partition=0 position=0 start=2") != 1 {
+			t.Errorf("got the log %s, want one warning", log)
+		}
+	})
+}
+
+func TestNewConsumerWithPositionsBeginsSilentlyAfterRemovedMessages(t *testing.T) {
+	t.Parallel()
+	inReaderProfiles(t, 1, func(t *testing.T, e events) {
+		e.write(0, "removed")
+		e.split(0)
+		e.write(1, "removed")
+		testcheck.Must(t, e.Control.Expire(eventsTopic))
+
+		logger, log := newLogger()
+		l := newLedger(nil)
+		for _, body := range []string{"a", "b"} {
+			e.write(1, body)
+			testcheck.Must(t, e.runLedger(l, topicclient.ReaderOptions{Consumer: "new", AddConsumer: true, Logger: logger}))
+		}
+		l.wantBodies(t, "a b")
+		if log.String() != "" {
+			t.Errorf("got the log %s, want none", log)
+		}
+	})
+}
+
+func TestBatchWithoutAByteLimit(t *testing.T) {
+	t.Parallel()
+	runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
+		e.write(0, "a", "b")
+		r := e.open(topicclient.ReaderOptions{})
+		defer e.close(r)
+		l := newLedger(nil)
+		testcheck.Must(t, r.Consume(e.within(time.Minute), topicclient.ConsumeOptions{Handler: l.handle, Batch: topicclient.BatchOptions{MaxBytes: math.MaxInt}}))
+		l.wantBodies(t, "a b")
 	})
 }
 

@@ -28,6 +28,8 @@ type Reader struct {
 	decoder   *codec.Decoder
 	log       *slog.Logger
 
+	addedConsumer bool
+
 	inbox    *inbox
 	counters readerCounters
 
@@ -69,6 +71,7 @@ func (r *Reader) open(ctx context.Context, opts *ReaderOptions) error {
 	if _, err := setup.run(ctx); err != nil {
 		return err
 	}
+	r.addedConsumer = setup.added
 	if setup.added {
 		r.startAt = opts.StartAt
 	}
