@@ -173,7 +173,10 @@ func (l *ledgerDrill) wantRead(want []string) {
 	read := make(chan []string, 1)
 	go func() {
 		var got []string
-		for batch := range r.Batches(ctx, topicclient.BatchOptions{}) { // A failure leaves messages uncommitted.
+		for batch, err := range r.Batches(ctx, topicclient.BatchOptions{}) {
+			if err != nil && ctx.Err() == nil {
+				l.t.Errorf("reading: %v", err)
+			}
 			for _, m := range batch {
 				got = append(got, string(m.Body))
 			}

@@ -267,7 +267,9 @@ func TestReaderBegan(t *testing.T) {
 	at := func(seconds int64) time.Time { return time.Unix(created+seconds, 0) }
 	written := ydb.Partition{End: 1, LastWrite: at(200).Add(time.Millisecond)}
 	restarted := ydb.Partition{LastWrite: at(300)} // It has never had a message.
-	added := func(partitions ...ydb.Partition) string { return ydb.ReaderMark(describe(nil, partitions...))["_version"] }
+	added := func(partitions ...ydb.Partition) string {
+		return ydb.ReaderMark(describe(nil, partitions...))["_version"]
+	}
 	moved := func(partitions ...ydb.Partition) int64 {
 		return ydb.MarkReaderBegin(describe(nil, partitions...), "c").GetSetReadFrom().GetSeconds()
 	}

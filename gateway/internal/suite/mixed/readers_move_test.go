@@ -153,7 +153,7 @@ func (l *splitQueue) applyInterrupted(action string, commits int) bool {
 
 func TestReaderWithAStartTimeCanBeMoved(t *testing.T) {
 	t.Parallel()
-	eachSplitQueue(t, func(t *testing.T, l *splitQueue) {
+	eachSplitQueue(t, func(_ *testing.T, l *splitQueue) {
 		for _, name := range []string{"back", "skips"} {
 			l.add(topicclient.ReaderOptions{Consumer: name, StartAt: l.rounds[5]})
 		}

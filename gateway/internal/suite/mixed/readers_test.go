@@ -114,7 +114,7 @@ func TestQueuesAreNotReaders(t *testing.T) {
 
 func TestInvalidReaderRequestsChangeNothing(t *testing.T) {
 	t.Parallel()
-	runSplitQueue(t, "", func(t *testing.T, l *splitQueue) {
+	runSplitQueue(t, "", func(_ *testing.T, l *splitQueue) {
 		l.a.CreateQueue("other", nil)
 		l.a.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/other", AddConsumers: []*Ydb_Topic.Consumer{{Name: "ledger"}}})
 		var other admin.ReaderResult
