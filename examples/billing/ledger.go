@@ -52,6 +52,8 @@ func (l ledger) store(ctx context.Context, batch []topicclient.Received) error {
 }
 
 func (l ledger) reject(ctx context.Context, m topicclient.Received, reason error) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	_, err := l.db.Exec(ctx, "INSERT INTO rejected VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING", m.Partition, m.Offset, m.Body, reason.Error())
 	return err
 }

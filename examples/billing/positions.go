@@ -6,11 +6,15 @@ import (
 )
 
 func (l ledger) loadPosition(ctx context.Context, partition int64) (next int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	err = l.db.QueryRow(ctx, "SELECT coalesce(max(next), 0) FROM positions WHERE partition = $1", partition).Scan(&next)
 	return next, err
 }
 
 func (l ledger) storePosition(ctx context.Context, partition, next int64) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	_, err := l.db.Exec(ctx, `INSERT INTO positions VALUES ($1, $2)
 		ON CONFLICT (partition) DO UPDATE SET next = greatest(positions.next, $2)`, partition, next)
 	return err
