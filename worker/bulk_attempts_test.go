@@ -1,6 +1,7 @@
 package worker_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -118,28 +119,32 @@ func TestLastAttemptsStayAloneLateInAStop(t *testing.T) {
 }
 
 // A Worker that is stopped without waiting for its handler stands for a process that the message has killed.
-func TestMessageThatKillsItsWorkerIsDeadLetteredAlone(t *testing.T) {
+func TestMessageThatKillsItsWorkerLetsItsNeighborsGo(t *testing.T) {
 	t.Parallel()
 	for _, queue := range []string{"q", "q.fifo"} {
-		bubbleCase(t, queue, func(t *testing.T, s *stack) {
-			const attempts = 5
-			url := s.createLimited(queue, attempts)
-			s.sendJobs(url, 30)
+		for _, maxReceives := range []int{0, 3, 5} {
+			bubbleCase(t, fmt.Sprint(queue, "/", maxReceives), func(t *testing.T, s *stack) {
+				url := s.createLimited(queue, maxReceives)
+				s.sendJobs(url, 30)
 
-			for range attempts {
-				r := s.run(worker.Options{QueueURL: url, StopTimeout: -1, BulkHandler: failingOn("17", neverReturning(t))})
-				testcheck.Sleep(5 * time.Second)
-				if err := r.end(); !errors.Is(err, worker.ErrAbandoned) {
-					t.Fatalf("Run returned %v, want ErrAbandoned", err)
+				for range cmp.Or(maxReceives, 5) {
+					r := s.run(worker.Options{QueueURL: url, StopTimeout: -1, BulkHandler: failingOn("17", neverReturning(t))})
+					testcheck.Sleep(5 * time.Second)
+					if err := r.end(); !errors.Is(err, worker.ErrAbandoned) {
+						t.Fatalf("Run returned %v, want ErrAbandoned", err)
+					}
+					testcheck.Sleep(time.Minute)
 				}
-				testcheck.Sleep(time.Minute)
-			}
 
-			if left := s.drain(url); len(left) > 0 {
-				t.Errorf("the queue still has %q", left)
-			}
-			s.expectDeadLetters(url, "17")
-		})
+				left := s.drain(url)
+				if maxReceives > 0 {
+					left = append(left, s.drain(strings.TrimSuffix(url, queue)+"dead-"+queue)...)
+				}
+				if !slices.Equal(left, []string{"17"}) {
+					t.Errorf("%q are left, want only the culprit", left)
+				}
+			})
+		}
 	}
 }
 

@@ -20,21 +20,24 @@ import (
 // A call fails if it panics, exceeds Options.HandlerTimeout or returns the wrong number of outcomes.
 // It then deletes nothing. The Worker logs the failure, and calls the handler again with each tenth of
 // the batch, and so on. That uses up no attempts. Only a message that fails alone counts as [Unfinished],
-// or waits, if the handler has returned [Wait] after its time limit.
+// or waits, if the handler has returned [Wait] after its time limit. If two do so in a row, the dependency
+// evidently hangs, and the rest of the batch waits with them.
 //
 // A handler may also retry a whole batch because of one message. If that keeps happening, the Worker
 // occasionally divides the batch in the same way, to free the other messages.
 //
-// A crash leaves no chance to divide a batch. So under a redrive policy, a message gets a call of its
-// own on its last allowed receive. Batches therefore need a maxReceiveCount above 1.
+// A crash leaves no chance to divide a batch. So a new Worker begins with small batches of messages that were
+// received often, and under a redrive policy, a message gets a call of its own on its last allowed receive.
+// Batches therefore need a maxReceiveCount above 1. As with a [Handler], a crash still costs an attempt of
+// every message that the Worker holds.
 type BulkHandler func(ctx context.Context, batch []Message) []Outcome
 
 const (
 	// failedBatchParts is the number of parts into which a failed batch is divided. With halves, a message that always
 	// times out would hold up the others for eleven time limits instead of four.
 	failedBatchParts = 10
-	// firstSearch is the first receive count at which a retried batch is divided. The next are its doubles.
-	firstSearch = 4
+	// hangsOfAnOutage is how many messages in a row must time out alone and wait, to show that none of them is at fault.
+	hangsOfAnOutage = 2
 )
 
 // handle gives outcomes to list, which are messages of j. It divides a shared call that fails, until ctx ends.
@@ -42,6 +45,7 @@ func (w *Worker) handle(ctx context.Context, j *job, list []*delivery) {
 	stoppedGroups := map[string]bool{}
 	inStoppedGroup := func(d *delivery) bool { return stoppedGroups[d.message.GroupID] }
 
+	hangs := 0
 	pending := [][]*delivery{slices.Clone(list)}
 	for len(pending) > 0 {
 		batch := slices.DeleteFunc(pending[0], inStoppedGroup)
@@ -50,8 +54,20 @@ func (w *Worker) handle(ctx context.Context, j *job, list []*delivery) {
 			continue
 		}
 
-		succeeded := w.call(ctx, batch) && !mayHideCulprit(batch)
-		if succeeded || len(batch) == 1 || !w.shape.pools {
+		valid := w.call(ctx, batch)
+		hung := !valid && batch[0].outcome.kind == kindWait
+		switch {
+		case !hung:
+			hangs = 0
+		case len(batch) == 1:
+			hangs++
+		}
+		if hung && (hangs == hangsOfAnOutage || w.isShuttingDown()) {
+			setOutcomes(slices.Concat(pending...), batch[0].outcome)
+			return
+		}
+
+		if valid && !mayHideCulprit(batch) || len(batch) == 1 || !w.shape.pools {
 			for _, d := range batch {
 				if d.queue.fifo && !d.outcome.deletes() {
 					stoppedGroups[d.message.GroupID] = true
@@ -69,23 +85,28 @@ func (w *Worker) handle(ctx context.Context, j *job, list []*delivery) {
 }
 
 // mayHideCulprit reports whether the handler has retried all of batch, and it is time to search for a message that
-// causes this. Only some receives search, because in an outage each part fails too.
+// causes this. Only the receives 4, 8, 16 and so on search, because in an outage each part fails too.
 func mayHideCulprit(batch []*delivery) bool {
-	isDue := func(d *delivery) bool {
-		count := d.message.ReceiveCount
-		return count >= firstSearch && bits.OnesCount(uint(count)) == 1
-	}
+	isDue := func(d *delivery) bool { return d.isSuspect() && bits.OnesCount(uint(d.message.ReceiveCount)) == 1 }
 	isNoRetry := func(d *delivery) bool { return d.outcome.deletes() || d.outcome.kind == kindWait }
 	return slices.ContainsFunc(batch, isDue) && !slices.ContainsFunc(batch, isNoRetry)
+}
+
+func setOutcomes(list []*delivery, o Outcome) {
+	for _, d := range list {
+		d.outcome = o
+	}
 }
 
 func (w *Worker) callBulk(ctx context.Context, batch []*delivery) bool {
 	messages := messagesOf(batch)
 	outcomes := w.opts.BulkHandler(ctx, messages)
-	waitsAlone := len(outcomes) == 1 && outcomes[0].kind == kindWait
 
 	switch {
-	case hasTimedOut(ctx) && !waitsAlone:
+	case hasTimedOut(ctx):
+		if at := slices.IndexFunc(outcomes, func(o Outcome) bool { return o.kind == kindWait }); at >= 0 {
+			setOutcomes(batch, outcomes[at])
+		}
 		return false
 	case len(outcomes) != len(batch):
 		w.log.LogAttrs(ctx, slog.LevelError, "handler returned the wrong number of outcomes",

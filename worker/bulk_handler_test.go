@@ -357,13 +357,15 @@ func TestRedeliveredBatchIsDividedOnlyAfterItFails(t *testing.T) {
 	for count, callsIfRetried := range map[int]int{1: 1, 2: 1, 3: 1, 4: 3, 5: 1, 8: 3, 12: 1, 16: 3} {
 		for outcomes, calls := range map[[2]worker.Outcome]int{{worker.Ack(), worker.Ack()}: 1, {worker.Ack(), retry}: 1, {retry, retry}: callsIfRetried} {
 			stubCase(t, fmt.Sprint(count, outcomes), func(_ *testing.T, s *stack, c *stub) {
-				c.deliver(count, "a", "b")
+				c.deliver(5, strings.Split("0123456789", "")...) // Each gets a call of its own, because the Worker is new.
 				r := s.run(worker.Options{Client: c, QueueURL: stubURL, BulkHandler: func(_ context.Context, batch []worker.Message) []worker.Outcome {
 					return outcomes[:len(batch)]
 				}})
 				testcheck.Sleep(5 * time.Second)
+				c.deliver(count, "a", "b")
+				testcheck.Sleep(5 * time.Second)
 
-				r.expectMetric("batches_total", calls)
+				r.expectMetric("batches_total", 10+calls)
 			})
 		}
 	}

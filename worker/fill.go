@@ -16,6 +16,10 @@ const (
 	maxBusyGroups = 10
 	// busyWaitDivisor gives the part of the handler's running time for which a busy group waits for other messages.
 	busyWaitDivisor = 10
+	// firstSuspicion is the receive count from which a message is a suspect: it may be what fails its batches.
+	firstSuspicion = 4
+	// survivorsPerSuspect is how many suspects a Worker must survive before its calls take one more.
+	survivorsPerSuspect = 10
 )
 
 // load is an amount of messages.
@@ -29,7 +33,8 @@ func (l load) exceeds(limit load) bool { return l.messages > limit.messages || l
 type filling struct {
 	expected load        // of each future message: the highest in the last response
 	lastLate time.Time   // when the last late message arrived
-	recent   []string    // the last groups that had a late message in a batch, at most one for each handler
+	recent   []string    // the groups of the last late heads in batches
+	survived int         // suspects whose handlers have returned
 	flushed  time.Time   // Messages that were received until then are due.
 	lastCall bool        // The shutdown is running out of time, so all messages are due, and wait for no handler.
 	timer    *time.Timer // starts the batch when it is due; nil if none is filling
@@ -48,7 +53,21 @@ func (d *delivery) load(limit load) load {
 	if d.alone {
 		return limit
 	}
-	return load{1, min(d.bytes, limit.bytes)}
+	return load{min(d.weight, limit.messages), min(d.bytes, limit.bytes)}
+}
+
+func (d *delivery) isSuspect() bool { return d.message.ReceiveCount >= firstSuspicion }
+
+// weightLocked returns for how many messages of a batch the received message d counts.
+//
+// A call that ends the process cannot be divided. But a new Worker follows each crash, so a Worker begins with one
+// suspect in a call, which frees the culprit's neighbors. The backlog of an outage soon fills its batches again.
+func (w *Worker) weightLocked(d *delivery) int {
+	if !d.isSuspect() {
+		return 1
+	}
+	suspectsPerCall := 1 + w.filling.survived/survivorsPerSuspect
+	return max(w.shape.limit.messages/suspectsPerCall, 1)
 }
 
 // queued returns how long a FIFO message was in the queue before its first receive, and 0 for other messages.
@@ -73,12 +92,14 @@ func (w *Worker) needsOwnCallLocked(d *delivery) bool {
 // noteArrivalLocked prepares the messages of a response for batches.
 func (w *Worker) noteArrivalLocked(list []*delivery) {
 	limit := w.batchLimit()
+	hasFewGroups := len(slices.Compact(slices.Sorted(slices.Values(w.filling.recent)))) <= maxBusyGroups
 	expected := load{1, 1}
 	for _, d := range list {
 		d.bytes = d.message.size()
+		d.weight = w.weightLocked(d)
 		d.alone = w.needsOwnCallLocked(d)
 		if w.isLate(d) {
-			d.busy = slices.Contains(w.filling.recent, d.message.GroupID)
+			d.busy = hasFewGroups && slices.Contains(w.filling.recent, d.message.GroupID)
 			w.filling.lastLate = d.received
 		}
 
@@ -132,7 +153,7 @@ func (w *Worker) takeRunsLocked(ctx context.Context) []run {
 			w.filling.recent = append(w.filling.recent, head.message.GroupID)
 		}
 	}
-	excess := len(w.filling.recent) - min(w.opts.Concurrency, maxBusyGroups)
+	excess := len(w.filling.recent) - 2*maxBusyGroups
 	w.filling.recent = slices.Delete(w.filling.recent, 0, max(excess, 0))
 	w.ready = slices.Delete(w.ready, 0, heads)
 	return runs
@@ -146,15 +167,16 @@ func (w *Worker) measureBatchLocked(q *queueState) (heads, messages int, full bo
 		for _, d := range w.bulkRunLocked(q, head) {
 			larger := batch.plus(d.load(limit))
 			if larger.exceeds(limit) {
-				return heads, batch.messages, true
+				return heads, messages, true
 			}
 			batch = larger
+			messages++
 			if d == head {
 				heads++
 			}
 		}
 	}
-	return heads, batch.messages, batch.plus(w.filling.expected).exceeds(limit)
+	return heads, messages, batch.plus(w.filling.expected).exceeds(limit)
 }
 
 // bulkRunLocked returns the messages that may share a batch with head, beginning with head.
@@ -168,16 +190,9 @@ func (w *Worker) bulkRunLocked(q *queueState, head *delivery) run {
 
 // waitLocked returns how much longer the ready messages wait for more.
 func (w *Worker) waitLocked() time.Duration {
-	lateGroups := 0
-	for _, d := range w.ready {
-		if w.isLate(d) {
-			lateGroups++
-		}
-	}
-
 	wait := w.opts.BulkWait
 	for _, d := range w.ready {
-		wait = min(wait, w.patienceLocked(d, lateGroups)-time.Since(d.received))
+		wait = min(wait, w.patienceLocked(d)-time.Since(d.received))
 	}
 	return wait
 }
@@ -189,7 +204,7 @@ func (w *Worker) waitLocked() time.Duration {
 // should fill its batches, so it waits while other late ones keep arriving. The responses to extra receives are on their
 // way, however distant the server. If only a few groups are late, one that comes round again hardly waits, and so keeps
 // the pace of a Handler.
-func (w *Worker) patienceLocked(d *delivery, lateGroups int) time.Duration {
+func (w *Worker) patienceLocked(d *delivery) time.Duration {
 	switch {
 	case w.filling.lastCall, !d.received.After(w.filling.flushed):
 		return 0
@@ -201,7 +216,7 @@ func (w *Worker) patienceLocked(d *delivery, lateGroups int) time.Duration {
 	if w.extraReceives == 0 {
 		patience = min(patience, w.filling.lastLate.Sub(d.received)+fifoLull)
 	}
-	if d.busy && lateGroups <= maxBusyGroups {
+	if d.busy {
 		patience = min(patience, (w.jobTime / busyWaitDivisor).Truncate(time.Millisecond)) // Timers are no finer.
 	}
 	return patience

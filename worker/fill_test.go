@@ -133,7 +133,7 @@ func TestDistantFIFOBacklogOfManyGroupsFillsItsBatches(t *testing.T) {
 	}
 }
 
-// The group g has a backlog, and returns behind some late messages of other groups.
+// The group g has a backlog, and has shared its last batch with late messages of other groups.
 func TestBusyGroupWaitsOnlyInABacklogOfManyGroups(t *testing.T) {
 	t.Parallel()
 	late := func(body, group string) types.Message {
@@ -146,16 +146,15 @@ func TestBusyGroupWaitsOnlyInABacklogOfManyGroups(t *testing.T) {
 		stubCase(t, strconv.Itoa(others), func(t *testing.T, s *stack, c *stub) {
 			var calls bulkCalls
 			s.run(worker.Options{Client: c, QueueURL: stubURL + ".fifo", Receivers: 1, BulkHandler: calls.taking(100 * time.Millisecond)})
-			c.responses <- received{messages: []types.Message{late("a", "g")}}
-			testcheck.Sleep(time.Second)
-
 			for i := range others {
 				c.responses <- received{messages: []types.Message{late(strconv.Itoa(i), strconv.Itoa(i))}}
 			}
+			c.responses <- received{messages: []types.Message{late("a", "g")}}
+			testcheck.Sleep(time.Second)
 			c.responses <- received{messages: []types.Message{late("b", "g")}}
 			testcheck.Sleep(time.Second)
 
-			calls.expectSizes(t, 1, others+1)
+			calls.expectSizes(t, others+1, 1)
 			if waited := calls.timeOf(1).Sub(c.begin) - time.Second; waited != want {
 				t.Errorf("the second batch waited %s, want %s", waited, want)
 			}
@@ -243,6 +242,20 @@ func TestGroupSuccessorGetsACallOfItsOwn(t *testing.T) {
 	})
 }
 
+func TestOftenReceivedBacklogSoonFillsItsBatches(t *testing.T) {
+	stubCase(t, "fourth receive", func(t *testing.T, s *stack, c *stub) {
+		backlog := &endless{stub: c, roundTrip: 20 * time.Millisecond, body: strconv.Itoa, receiveCount: 4}
+		var calls bulkCalls
+		s.run(worker.Options{Client: backlog, QueueURL: stubURL, BulkHandler: calls.taking(100 * time.Millisecond)})
+		testcheck.Sleep(3 * time.Second)
+
+		sizes := calls.sizes()
+		if full := slices.Index(sizes, 100); sizes[0] != 1 || full < 0 || full > 120 {
+			t.Errorf("the batches have %v messages, want one at first, and 100 within 120 calls", sizes)
+		}
+	})
+}
+
 func TestBulkSizeDividesAGroup(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		var calls bulkCalls
@@ -308,9 +321,10 @@ func TestLargeMessagesKeepTheMemoryBounded(t *testing.T) {
 // endless is a stub whose receives are always full. Each message has its own group, and has been in the queue for an hour.
 type endless struct {
 	*stub
-	roundTrip time.Duration
-	body      func(n int) string // n counts from 1
-	messages  int                // guarded by stub.mu
+	roundTrip    time.Duration
+	body         func(n int) string // n counts from 1
+	receiveCount int
+	messages     int // guarded by stub.mu
 }
 
 func (e *endless) ReceiveMessage(ctx context.Context, in *sqs.ReceiveMessageInput, _ ...func(*sqs.Options)) (*sqs.ReceiveMessageOutput, error) {
@@ -320,7 +334,9 @@ func (e *endless) ReceiveMessage(ctx context.Context, in *sqs.ReceiveMessageInpu
 		id := aws.String(strconv.Itoa(n))
 		out.Messages = append(out.Messages, types.Message{
 			MessageId: id, ReceiptHandle: id, Body: aws.String(e.body(n)),
-			Attributes: map[string]string{"MessageGroupId": *id, "SentTimestamp": "0", "ApproximateFirstReceiveTimestamp": "3600000"},
+			Attributes: map[string]string{
+				"MessageGroupId": *id, "SentTimestamp": "0", "ApproximateFirstReceiveTimestamp": "3600000", "ApproximateReceiveCount": strconv.Itoa(e.receiveCount),
+			},
 		})
 	}
 	return out, pass(ctx, e.roundTrip)

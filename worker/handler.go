@@ -27,7 +27,7 @@ type Handler func(ctx context.Context, m Message) Outcome
 // outside 0 to len(batch), or 0 with Ack.
 type BatchHandler func(ctx context.Context, batch []Message) (finished int, next Outcome)
 
-// call makes one call of the handler. It returns false after a panic or an invalid result, which leave the messages unfinished.
+// call makes one call of the handler. It returns false after a panic or an invalid result, which delete nothing.
 func (w *Worker) call(ctx context.Context, batch []*delivery) (succeeded bool) {
 	for _, d := range batch {
 		d.outcome = Unfinished()

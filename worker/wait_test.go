@@ -186,6 +186,42 @@ func TestWaitAppliesAfterTheTimeLimit(t *testing.T) {
 	}
 }
 
+func TestHangingDependencyEndsTheDivisionOfABulk(t *testing.T) {
+	t.Parallel()
+	const timeout = 5 * time.Second
+	for stopAfter, sizes := range map[time.Duration][]int{time.Second: {30}, 3*timeout + time.Second: {30, 3, 1, 1}, 4*timeout + time.Second: {30, 3, 1, 1, 30}} {
+		bubbleCase(t, stopAfter.String(), func(t *testing.T, s *stack) {
+			url := s.createLimited("q", 2)
+			s.sendJobs(url, 30)
+			var calls bulkCalls
+			r := s.run(worker.Options{QueueURL: url, BulkSize: 30, HandlerTimeout: timeout, BulkHandler: calls.of(func(ctx context.Context, batch []worker.Message) []worker.Outcome {
+				<-ctx.Done()
+				return all(batch, worker.Wait(ctx.Err()))
+			})})
+			testcheck.Sleep(stopAfter)
+
+			testcheck.Must(t, r.end())
+
+			calls.expectSizes(t, sizes...)
+			s.expect(url, "30", "0")
+		})
+	}
+}
+
+func TestMessageThatHangsAndWaitsHoldsUpNoNeighbor(t *testing.T) {
+	bubble(t, func(t *testing.T, s *stack) {
+		url := s.create("q", nil)
+		s.sendJobs(url, 30)
+		s.run(worker.Options{QueueURL: url, HandlerTimeout: time.Second, BulkHandler: failingOn("0", func(ctx context.Context, batch []worker.Message) []worker.Outcome {
+			<-ctx.Done()
+			return all(batch, worker.Wait(ctx.Err()))
+		})})
+		testcheck.Sleep(10 * time.Second)
+
+		s.expect(url, "0", "1")
+	})
+}
+
 func TestBatchHandlerContinuesWhereItWaited(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		url := s.fourInAGroup()
