@@ -209,7 +209,7 @@ func TestHangingDependencyEndsTheDivisionOfABulk(t *testing.T) {
 }
 
 func TestMessageThatHangsAndWaitsHoldsUpNoNeighbor(t *testing.T) {
-	bubble(t, func(t *testing.T, s *stack) {
+	bubble(t, func(_ *testing.T, s *stack) {
 		url := s.create("q", nil)
 		s.sendJobs(url, 30)
 		s.run(worker.Options{QueueURL: url, HandlerTimeout: time.Second, BulkHandler: failingOn("0", func(ctx context.Context, batch []worker.Message) []worker.Outcome {
