@@ -17,6 +17,8 @@ type Depth struct {
 	// Written is the sum of the partitions' end offsets, which grows with every message of any
 	// writer. It drops only when the server removes a partition.
 	Written int64
+	// MayBeOlder means that some partition has messages of which none was read, so Oldest does not cover them.
+	MayBeOlder bool
 }
 
 // Age returns how old the oldest message is at now, or 0 for an empty queue.
@@ -32,6 +34,9 @@ func (s *summary) depth() (Depth, bool) {
 	d := Depth{Counts: s.counts}
 	for _, e := range s.extents {
 		d.Written += e.end
+	}
+	for _, t := range s.partitionCounts {
+		d.MayBeOlder = d.MayBeOlder || t.lacksAge()
 	}
 	if s.oldest == 0 {
 		return d, s.counts == Counts{}

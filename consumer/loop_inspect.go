@@ -45,6 +45,8 @@ type partitionCount struct {
 	hasMoves bool
 	// pauseEnds is the earliest time at which the partition's backlog may be read for another count, ms; see recountPause.
 	pauseEnds int64
+	// read describes the read of a closed queue's partition, if it has reached the end.
+	read completeRead
 }
 
 // extendedTo returns a copy of t that also counts the later messages with offset < end, as visible.

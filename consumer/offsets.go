@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"context"
-	"time"
 
 	"sqsgate/consumer/internal/topology"
 	"sqsgate/internal/ydb"
@@ -51,7 +50,7 @@ type PartitionOverview struct {
 	Counts    *Counts
 	LastError error
 
-	lastWrite time.Time // no message is newer; zero if unknown
+	described ydb.Partition // zero if only the offsets are known
 }
 
 // Finished reports whether the partition is closed for writes and all its messages are committed.
@@ -93,7 +92,7 @@ func (r *topicClient) overviews(d *ydb.Description) map[int64]*PartitionOverview
 			BytesLastMinute: p.BytesLastMinute,
 			WriteLimit:      d.Topic.GetPartitionWriteSpeedBytesPerSecond(),
 			Owner:           readerAddress(p.Reader),
-			lastWrite:       p.LastWrite,
+			described:       *p,
 		}
 	}
 	return known

@@ -147,8 +147,8 @@ func (q *storedQueue) count(ctx context.Context, p *PartitionOverview, earlier *
 		return nil, err
 	}
 
-	if q.rules.SparesReads {
-		return stored.countUnread(p.lastWrite), nil
+	if q.rules.SparesReads && !stored.isSmallRead(&p.described, earlier) {
+		return stored.countUnread(p.described.LastWrite), nil
 	}
 
 	t, err := stored.loadAndCount(ctx)
@@ -166,6 +166,13 @@ func (q *storedQueue) count(ctx context.Context, p *PartitionOverview, earlier *
 		validity = backlogValidity
 	}
 	t.until = min(t.until, q.now()+validity.Milliseconds())
+
+	if stored.machine.Cursor() >= stored.end {
+		t.read = completeRead{end: stored.end, bytes: int64(stored.bytes + stored.delayedBytes), at: millis(q.now())}
+	}
+	if q.rules.SparesReads {
+		t.pauseEnds = q.now() + smallReadPause.Milliseconds()
+	}
 
 	isBacklog := stored.machine.Cursor() < stored.end || stored.bytes+stored.delayedBytes > headBytes
 	if isBacklog && q.forClient {

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"slices"
+	"time"
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
@@ -11,7 +12,11 @@ import (
 )
 
 // All queues of a topic share one read quota, and even a small backlog read costs a whole storage blob of it. While one of
-// them may be in use, monitoring therefore counts without reading messages.
+// them may be in use, monitoring therefore counts without reading messages, unless they are few and small.
+
+// smallReadBytes is what the counts of all queues of a topic may still read of a partition. It is half a second of the read
+// quota at a write speed of 128 KiB/s.
+const smallReadBytes = 128 << 10
 
 // sparesReads reports whether a count that reads the topic of q could delay the messages of a queue. spec selects a shard.
 func sparesReads(b *Broker, q *catalog.Queue, spec *consumer.Spec) bool {
@@ -25,10 +30,19 @@ func sparesReads(b *Broker, q *catalog.Queue, spec *consumer.Spec) bool {
 	})
 }
 
+// spareReads limits a count of q to its share of smallReadBytes.
+func spareReads(b *Broker, q *catalog.Queue, spec *consumer.Spec) {
+	path, _ := api.SplitName(q.Name)
+	spec.SparesReads = true
+	spec.SmallReadBytes = smallReadBytes / int64(max(1, len(b.Catalog.SNS().Sharing(path))))
+}
+
 // specForMonitoring is Broker.specForInspection for a count that must delay no message.
 func specForMonitoring(ctx context.Context, b *Broker, q *catalog.Queue, spec consumer.Spec) consumer.Spec {
 	spec = b.specForInspection(ctx, q, spec)
-	spec.SparesReads = sparesReads(b, q, &spec)
+	if sparesReads(b, q, &spec) {
+		spareReads(b, q, &spec)
+	}
 	return spec
 }
 
@@ -40,14 +54,27 @@ func depthHere(ctx context.Context, b *Broker, q *catalog.Queue, spec consumer.S
 	if err != nil || !spec.SparesReads || d.Counts == (consumer.Counts{}) {
 		return d, err
 	}
-	if !d.Oldest.IsZero() && b.Consumer.Open(spec) {
+	if !d.Oldest.IsZero() && !d.MayBeOlder {
 		return d, nil
 	}
 
 	lag, err := b.Catalog.Lag(ctx, q, q.Consumer)
-	oldest := b.Clock.Server().Add(-min(lag.Age, spec.Settings.Retention))
+	oldest := b.Clock.Server().Add(-min(ageOfQueue(q, &lag, b.Clock.Server()), spec.Settings.Retention))
 	if d.Oldest.IsZero() || oldest.Before(d.Oldest) {
 		d.Oldest = oldest
 	}
 	return d, err
+}
+
+// ageOfQueue returns the age of a queue's backlog. Its consumer's lag also covers what a deleted queue of that name has left.
+func ageOfQueue(q *catalog.Queue, lag *catalog.Lag, now time.Time) (age time.Duration) {
+	for _, p := range lag.Partitions {
+		switch start := q.Start[p.ID]; {
+		case start <= p.Next:
+			age = max(age, p.Age)
+		case start < p.End:
+			age = max(age, min(p.Age, now.Sub(time.Unix(q.Created, 0))))
+		}
+	}
+	return age
 }

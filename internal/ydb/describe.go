@@ -57,12 +57,13 @@ type Partition struct {
 	From, To []byte
 
 	// Start and End are the offset of the first retained message and the offset after the last one. The End of an
-	// inactive partition is final. Start, End, StoredBytes, LastWrite and BytesLastMinute are set only if
+	// inactive partition is final. The fields from Start to BytesLastDay are set only if
 	// DescribeRequest.Stats is requested.
-	Start, End      int64
-	StoredBytes     int64     // 0 = unknown; see ReadBound.AverageBytes
-	LastWrite       time.Time // zero if unknown; reset when the partition's tablet restarts
-	BytesLastMinute int64
+	Start, End  int64
+	StoredBytes int64     // 0 = unknown; see ReadBound.AverageBytes
+	LastWrite   time.Time // zero if unknown; reset when the partition's tablet restarts
+	// The sums of the written bytes begin at 0 when the partition's tablet restarts.
+	BytesLastMinute, BytesLastHour, BytesLastDay int64
 
 	// The remaining fields are set only if DescribeRequest.Consumer is set.
 	Committed    int64
@@ -263,6 +264,8 @@ func (p *Partition) setStats(stats *Ydb_Topic.PartitionStats) error {
 	p.StoredBytes = stats.GetStoreSizeBytes()
 	p.LastWrite = timeOrZero(stats.GetLastWriteTime().AsTime())
 	p.BytesLastMinute = stats.GetBytesWritten().GetPerMinute()
+	p.BytesLastHour = stats.GetBytesWritten().GetPerHour()
+	p.BytesLastDay = stats.GetBytesWritten().GetPerDay()
 	return nil
 }
 

@@ -3,6 +3,7 @@ package operations_test
 import (
 	"context"
 	"fmt"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"reflect"
@@ -275,7 +276,7 @@ func TestCountsThatSpareTheReadQuota(t *testing.T) {
 			}
 			useOrders := func() { s.Receive("orders", object{"VisibilityTimeout": 43200}) }
 
-			s.Send("orders", "first")
+			s.Send("orders", strings.Repeat("x", observedBytes))
 			s.Call("SendMessage", object{"QueueUrl": "orders", "MessageBody": "later", "DelaySeconds": 900})
 			useOrders()
 			want(2, 0, 60)
@@ -292,6 +293,74 @@ func TestCountsThatSpareTheReadQuota(t *testing.T) {
 			}
 		})
 	}
+}
+
+// runWithReadQuota runs a test on a cluster that reports the age of a backlog.
+func runWithReadQuota(t *testing.T, test func(t *testing.T, s *teststack.Stack)) {
+	t.Helper()
+	opts := teststack.Options{Profile: topicd.ProfileCloud, Log: new(testcheck.Log), Consumer: func(o *consumer.Options) {
+		o.ReadQuota = true
+		o.IdleAfter = 10 * time.Minute
+	}}
+	teststack.Run(t, opts, test)
+}
+
+// wantBilling lets some time pass, and checks the visible messages of "orders@billing" and their age while "orders" is in use.
+func wantBilling(t *testing.T, s *teststack.Stack, metrics teststack.Scraper, after time.Duration, visible, age float64) {
+	t.Helper()
+	testcheck.Elapse(after)
+	s.Receive("orders", object{"VisibilityTimeout": 43200})
+	gauges := metrics.Refreshed()
+	got := [2]float64{gauges["messages orders@billing visible"], math.Floor(gauges["oldest_message_age_seconds orders@billing"])}
+	if want := [2]float64{visible, age}; got != want {
+		t.Errorf("after %s, the visible messages and their age are %v, want %v", after, got, want)
+	}
+}
+
+func TestIdleQueueDoesNotCountAFewCopiesForAnother(t *testing.T) {
+	t.Parallel()
+	runWithReadQuota(t, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("dead", nil)
+		s.CreateQueue("orders", teststack.RedriveTo("dead"))
+		s.CreateQueue("orders@billing", nil)
+		testcheck.Elapse(time.Minute)
+		s.Send("orders", "first")
+		s.Send("orders", "second")
+		s.FailAll("orders")
+		s.Send("orders", strings.Repeat("x", observedBytes)) // The sum of the day is too high to permit a read.
+		s.Call("PurgeQueue", object{"QueueUrl": "orders@billing"})
+		testcheck.Elapse(2 * time.Hour)
+
+		metrics := teststack.NewScraper(t, s, teststack.AllQueues())
+		for range 2 {
+			if moved, err := s.MoveRound("dead", "", 1); moved != 1 || err != nil {
+				t.Fatalf("%d messages were redriven: %v", moved, err)
+			}
+			wantBilling(t, s, metrics, 30*time.Second, 0, 0)
+			wantBilling(t, s, metrics, 2*time.Hour, 0, 0)
+		}
+
+		s.Send("orders", "third")
+		wantBilling(t, s, metrics, time.Minute, 1, 60)
+		if teststack.IsLoaded(s, "orders@billing") {
+			t.Error("the queue is loaded")
+		}
+	})
+}
+
+func TestAgeOfARecreatedIdleQueue(t *testing.T) {
+	t.Parallel()
+	runWithReadQuota(t, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("orders", nil)
+		s.CreateQueue("orders@billing", nil)
+		s.Send("orders", "for the predecessor")
+		testcheck.Elapse(time.Hour)
+		s.Call("DeleteQueue", object{"QueueUrl": "orders@billing"})
+		s.CreateQueue("orders@billing", nil)
+
+		s.Send("orders", strings.Repeat("x", observedBytes))
+		wantBilling(t, s, teststack.NewScraper(t, s, teststack.AllQueues()), time.Minute, 1, 60)
+	})
 }
 
 func TestCountsAreExactWhileNoQueueOfTheTopicIsInUse(t *testing.T) {
