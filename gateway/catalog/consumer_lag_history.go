@@ -22,6 +22,7 @@ const (
 type pastEnd struct {
 	offset    int64
 	reachedBy time.Time
+	written   bool // reachedBy is the time of a write, not that of a tablet's restart
 }
 
 type historyKey struct{ topic, topicCreated, consumer string }
@@ -70,7 +71,7 @@ func withPresentEnd(earlier []pastEnd, p *ydb.Partition, readFrom, now time.Time
 		return ends
 	}
 
-	present := pastEnd{p.End, now}
+	present := pastEnd{offset: p.End, reachedBy: now, written: p.BytesLastDay > 0}
 	if !p.LastWrite.IsZero() && p.LastWrite.Before(now) {
 		present.reachedBy = p.LastWrite
 	}

@@ -61,8 +61,8 @@ type Options struct {
 // time. For an unloaded queue that has changed, it also spends up to a second reading the journal and, per
 // partition, up to 2,000 visible messages or 1 MiB, and 16 MiB of delayed messages. Later messages count as
 // visible. YDB returns a whole storage blob for even a small read, so a backlog that only grows is reread only
-// after five minutes, and then once an hour. Under a read quota, it reads only the journal while another queue of the
-// topic may be in use.
+// after five minutes, and then once an hour. Under a read quota, it reads only the journal and a few small messages while
+// another queue of the topic may be in use.
 //
 // At most every readersInterval, a refresh also describes each topic, and measures the consumers of other applications.
 type Metrics struct {
@@ -143,7 +143,8 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 	deadLetters := m.broker.DeadLetterQueues()
 	queues := m.selectQueues(deadLetters)
 	exported := min(len(queues), m.opts.MaxQueues)
-	if done := m.startRefresh(queues[:exported], queues[exported:]); done != nil && m.opts.Wait > 0 {
+	topics := m.withDeletedQueues(queues[:exported])
+	if done := m.startRefresh(queues[:exported], queues[exported:], topics); done != nil && m.opts.Wait > 0 {
 		select {
 		case <-done:
 		case <-time.After(m.opts.Wait):
@@ -178,7 +179,19 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 	}
 	gauge(m.omitted, float64(len(queues)-exported))
 	gauge(m.unknown, float64(unknown))
-	m.readers.collect(out, queues[:exported])
+	m.readers.collect(out, topics)
+}
+
+// withDeletedQueues returns the queues whose topics' readers are exported: the given ones and, up to MaxQueues in all, the
+// deleted ones whose topics remain.
+func (m *Metrics) withDeletedQueues(exported []*catalog.Queue) []*catalog.Queue {
+	deleted := slices.DeleteFunc(m.broker.Catalog.DeletedQueues(), func(q *catalog.Queue) bool { return !m.selects(q) })
+	return slices.Concat(exported, deleted[:min(len(deleted), m.opts.MaxQueues-len(exported))])
+}
+
+// selects reports whether the filter selects a queue, and this gateway owns it.
+func (m *Metrics) selects(q *catalog.Queue) bool {
+	return (m.opts.Filter == nil || m.opts.Filter.MatchString(q.Name)) && m.broker.Owns(q)
 }
 
 // Close ends a running refresh and waits for it. Later scrapes start no refresh.
@@ -202,8 +215,7 @@ func (m *Metrics) selectQueues(deadLetters map[string]bool) []*catalog.Queue {
 	m.mu.Unlock()
 	var withDeadLetters, withMessages, emptyDeadLetters, inUse, idle []*catalog.Queue
 	for q := range m.broker.All {
-		filteredOut := m.opts.Filter != nil && !m.opts.Filter.MatchString(q.Name)
-		if filteredOut || !m.broker.Owns(q) {
+		if !m.selects(q) {
 			continue
 		}
 		empty := known[depthKeyOf(q)].depth.Counts == consumer.Counts{}
@@ -245,14 +257,14 @@ func (m *Metrics) current(ctx context.Context, q *catalog.Queue) (consumer.Depth
 	return sample.depth, sample.counted, now.Sub(sample.counted) < depthMaxAge
 }
 
-// startRefresh starts to count the exported queues and some of the omitted ones, unless a refresh
-// is running or has just ended. It returns a channel that is closed when the latest refresh has
+// startRefresh starts to count the exported queues and some of the omitted ones, and to measure the readers of topics,
+// unless a refresh is running or has just ended. It returns a channel that is closed when the latest refresh has
 // ended, or nil.
-func (m *Metrics) startRefresh(exported, omitted []*catalog.Queue) <-chan struct{} {
+func (m *Metrics) startRefresh(exported, omitted, topics []*catalog.Queue) <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	mayStart := !m.closed && !m.running && !time.Now().Before(m.pausedUntil)
-	if !mayStart || len(exported) == 0 {
+	if !mayStart || len(topics) == 0 {
 		return m.done
 	}
 	stalestFirst := func(a, b *catalog.Queue) int {
@@ -269,12 +281,12 @@ func (m *Metrics) startRefresh(exported, omitted []*catalog.Queue) <-chan struct
 	go func() {
 		defer close(done)
 		defer cancel()
-		m.refresh(ctx, queues, exported)
+		m.refresh(ctx, queues, topics)
 	}()
 	return done
 }
 
-func (m *Metrics) refresh(ctx context.Context, queues, exported []*catalog.Queue) {
+func (m *Metrics) refresh(ctx context.Context, queues, topics []*catalog.Queue) {
 	began := time.Now()
 	var g errgroup.Group
 	g.SetLimit(refreshWorkers)
@@ -284,7 +296,7 @@ func (m *Metrics) refresh(ctx context.Context, queues, exported []*catalog.Queue
 		}
 		g.Go(func() error { return m.refreshQueue(ctx, depthKeyOf(q)) })
 	}
-	if err := errors.Join(g.Wait(), m.readers.refresh(ctx, exported)); err != nil && ctx.Err() == nil {
+	if err := errors.Join(g.Wait(), m.readers.refresh(ctx, topics)); err != nil && ctx.Err() == nil {
 		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot refresh the depth metrics of some queues", slog.Any("error", err))
 	}
 	m.mu.Lock()

@@ -271,6 +271,37 @@ func TestMessagesBeforeAReadersStartAreNoBacklog(t *testing.T) {
 	})
 }
 
+// A restart resets a partition's sums of traffic, as a quiet day does.
+func TestReaderStaysStalledOnItsFirstBatchWithoutTraffic(t *testing.T) {
+	t.Parallel()
+	underEveryProfile(t, 1, func(_ *testing.T, r *watchedReader) {
+		r.write(0, 5)
+		testcheck.Elapse(time.Hour)
+		r.add(timestamppb.Now())
+		r.write(0, 1)
+		r.connect(1 << 20)
+		r.wantStalled(nil, "0")
+
+		r.Control.RestartPartition("/local/orders", 0, true)
+		r.wantStalled(nil, "0")
+	})
+}
+
+func TestReaderStallsOnTheTopicOfADeletedQueue(t *testing.T) {
+	t.Parallel()
+	underEveryProfile(t, 1, func(_ *testing.T, r *watchedReader) {
+		r.add(nil)
+		r.write(0, 3)
+		r.Call("DeleteQueue", object{"QueueUrl": "orders"})
+		r.wantStalled(nil, "0")
+
+		r.restartGateway()
+		r.wantStalled(nil, "0")
+		r.commit(0, 3)
+		r.wantStalled(nil)
+	})
+}
+
 // A server that reports no age still gives one that is at most an eighth too low.
 func TestAgeOfAReadersBacklog(t *testing.T) {
 	t.Parallel()
