@@ -75,21 +75,28 @@ func (r *Readers) DescribeStopped(ctx context.Context, reader string) (*ydb.Desc
 	return d, nil
 }
 
-// Move commits a reader to new offsets. d is a result of DescribeStopped. skips says that the reader will miss messages,
-// whose redriven copies it must then no longer skip.
-func (r *Readers) Move(ctx context.Context, reader string, d *ydb.Description, to Offsets, skips bool) error {
-	// The mark replaces a real read_from, which has to hide the earlier messages until the offsets do.
-	marksLast := !d.ReadFrom.IsZero()
-	if skips && !marksLast && !ydb.ReaderBegan(d.Topic, reader).IsZero() {
-		if err := r.markBegin(ctx, reader, d); err != nil {
-			return err
-		}
+// Move commits a reader to new offsets. d is a result of DescribeStopped, and from has the reader's next messages.
+//
+// A reader must get the redriven copies of the messages that it misses, so its consumer is marked before it passes any.
+func (r *Readers) Move(ctx context.Context, reader string, d *ydb.Description, from, to Offsets) error {
+	earlier := Offsets{}
+	skips := false
+	for id := range from {
+		earlier[id] = min(from[id], to[id])
+		skips = skips || to[id] > from[id]
 	}
 
-	m := move{readers: r, reader: reader, d: d, to: to}
-	err := m.run(ctx)
-	if err == nil && marksLast {
+	m := move{readers: r, reader: reader, d: d}
+	var err error
+	hasReadFrom := !d.ReadFrom.IsZero()
+	if hasReadFrom { // The mark replaces read_from, so the offsets must first hide the messages that it hides.
+		err = m.run(ctx, earlier)
+	}
+	if err == nil && (skips || hasReadFrom) {
 		err = r.markBegin(ctx, reader, d)
+	}
+	if err == nil {
+		err = m.run(ctx, to)
 	}
 	if err != nil && m.began {
 		return fmt.Errorf("%w: %w", ErrPartlyMoved, err)
@@ -112,7 +119,8 @@ type move struct {
 	began   bool // an offset may have changed
 }
 
-func (m *move) run(ctx context.Context) error {
+func (m *move) run(ctx context.Context, to Offsets) error {
+	m.to = to
 	if err := m.commit(ctx, m.partitions(m.leadsChange)); err != nil {
 		return err
 	}

@@ -207,7 +207,7 @@ func (a *readerAction) move(ctx context.Context, from, to catalog.Offsets) error
 	if !a.Apply {
 		return nil
 	}
-	return a.readers.Move(ctx, a.Reader, a.d, to, a.result.Skipped > 0)
+	return a.readers.Move(ctx, a.Reader, a.d, from, to)
 }
 
 func (a *readerAction) drop(ctx context.Context, from catalog.Offsets) (err error) {
