@@ -121,7 +121,11 @@ func (r *Reader) fill(ctx context.Context, b *batch, next claim, opts BatchOptio
 	r.loadPosition(ctx, c)
 	for ; c.used < len(c.entries) && !c.positionFailed; c.used++ {
 		e := &c.entries[c.used]
-		if e.encoded == nil || e.offset < c.stored || e.writtenAt < c.readFrom { // The server finds that time only roughly.
+		if e.encoded == nil || e.writtenAt < c.readFrom { // The server finds that time only roughly.
+			continue
+		}
+		if e.offset < c.stored { // Somebody may have raised the position to pass the message.
+			r.missedBefore.raise(e.writtenAt + 1)
 			continue
 		}
 		m, err := r.decode(&b.record, c.assignment, e)
@@ -149,7 +153,7 @@ func (r *Reader) fill(ctx context.Context, b *batch, next claim, opts BatchOptio
 func (r *Reader) decode(record *codec.Record, a *assignment, e *fetched) (Received, error) {
 	m := Received{Partition: a.partition, Offset: e.offset, WrittenAt: time.UnixMilli(e.writtenAt).UTC()}
 	seqNo, err := e.unpack(record)
-	a.consumer.markCopy(&m, *record, r.topic, seqNo)
+	r.consumerAt(a, e).markCopy(&m, *record, r.topic, seqNo)
 	if err == nil && !m.MaySkip {
 		m.Message, err = r.contentOf(*record)
 	}

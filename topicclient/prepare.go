@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
 	"sqsgate/internal/retry"
 	topicapi "sqsgate/internal/ydb"
 )
@@ -21,20 +23,27 @@ type start struct {
 	// consumer and readFrom are found for each assignment, because a seek can change them between two sessions.
 	consumer Consumer
 	readFrom int64 // in Unix milliseconds; earlier messages are committed, but not delivered
+	// keptUnread is how long the topic is certain to keep the messages that the consumer has not committed.
+	keptUnread time.Duration
 	// position is what the application has stored, as far as the Reader knows; see [Positions]. It advances with each batch.
 	position int64
 }
 
-// prepare finds out when and where a new assignment may start. end is where the partition ended then.
+// prepare finds out when and where a new assignment may start. The offsets are those that came with it.
 //
 // The server can assign a partition before its ancestors are committed, even to another Reader than theirs. Waiting for
 // them keeps each group in order. It also delays the first commit, for which some versions of YDB would end the session.
-func (s *session) prepare(a *assignment, end int64) {
+func (s *session) prepare(a *assignment, committed int64, stored *Ydb_Topic.OffsetsRange) {
 	loop := retry.Loop{Log: s.log, Message: "cannot start a partition"}
 	for {
-		found, err := s.findStart(a.ctx, a.partition, end)
+		found, err := s.findStart(a.ctx, a.partition, stored.GetEnd())
 		switch {
 		case err == nil:
+			hasGap := max(stored.GetStart(), found.position) > committed
+			isNew := committed == 0 && s.addedConsumer // It has missed only what precedes its mark.
+			if hasGap && !isNew && !found.consumer.Added.IsZero() {
+				s.noteMissed(a.ctx, a.partition, found.consumer.Added)
+			}
 			s.inbox.update(func() {
 				a.start = found
 				a.finished = max(a.committed, found.position)
@@ -66,7 +75,11 @@ func (s *session) findStart(ctx context.Context, partition, end int64) (start, e
 	d, err = s.await(ctx, s.offsets, func(d *topicapi.Description) bool {
 		return d.Partition(partition) != nil && !slices.ContainsFunc(found.ancestors, func(id int64) bool { return unfinished(d.Partition(id)) })
 	})
-	if err == nil && s.positions.Load != nil {
+	if err != nil {
+		return start{}, err
+	}
+	found = s.startFrom(d, partition) // The Reader of an ancestor may have marked the consumer.
+	if s.positions.Load != nil {
 		found.position, err = s.startPosition(ctx, d, partition, end)
 	}
 	return found, err
@@ -82,7 +95,10 @@ func (r *Reader) startFrom(d *topicapi.Description, partition int64) start {
 	if readFrom.Unix() == r.startAt.Unix() { // The consumer stores only seconds.
 		readFrom = r.startAt
 	}
-	return start{ancestors: ancestorsOf(d, partition), consumer: consumer, readFrom: readFrom.UnixMilli()}
+	return start{
+		ancestors: ancestorsOf(d, partition), consumer: consumer, readFrom: readFrom.UnixMilli(),
+		keptUnread: topicapi.KeptUnread(d.Topic, consumer.Name),
+	}
 }
 
 // await returns the first new description that satisfies a condition.

@@ -29,6 +29,7 @@ type Reader struct {
 	log       *slog.Logger
 
 	addedConsumer bool
+	missedBefore  watermark // the Reader may have missed the messages that were written earlier
 
 	inbox    *inbox
 	counters readerCounters

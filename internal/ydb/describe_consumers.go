@@ -82,20 +82,20 @@ func ReadFrom(c *Ydb_Topic.Consumer) time.Time {
 // ReaderMark returns the attributes of a consumer that is about to be added to the topic d for a reader. They record that
 // the reader gets every message that is written after d. d must have statistics.
 func ReaderMark(d *Description) map[string]string {
-	return map[string]string{versionAttribute: strconv.FormatInt(secondAfterWrites(d), 10)}
+	return map[string]string{versionAttribute: strconv.FormatInt(SecondAfterWrites(d), 10)}
 }
 
 // MarkReaderBegin returns the change which records that the reader of an existing consumer may miss the messages that d
 // describes, but gets all later ones. It replaces the consumer's read_from. d must have statistics.
 func MarkReaderBegin(d *Description, consumer string) *Ydb_Topic.AlterConsumer {
 	created, _ := CreationTime(TopicID(d.Topic.GetSelf()))
-	mark := min(readerReadFrom+secondAfterWrites(d)-created.Unix(), queueReadFrom-1)
+	mark := min(readerReadFrom+SecondAfterWrites(d)-created.Unix(), queueReadFrom-1)
 	return &Ydb_Topic.AlterConsumer{Name: consumer, SetReadFrom: &timestamppb.Timestamp{Seconds: mark}}
 }
 
-// secondAfterWrites returns a time on the server's clock, in Unix seconds, that is later than the write times of all
+// SecondAfterWrites returns a time on the server's clock, in Unix seconds, that is later than the write times of all
 // messages that the topic d has ever had. For a topic without any, it is the second of its creation.
-func secondAfterWrites(d *Description) int64 {
+func SecondAfterWrites(d *Description) int64 {
 	created, _ := CreationTime(TopicID(d.Topic.GetSelf()))
 	second := created.Unix()
 	for _, p := range d.Partitions {
