@@ -60,6 +60,11 @@ func MarkQueue(consumer string) *Ydb_Topic.AlterConsumer {
 	return &Ydb_Topic.AlterConsumer{Name: consumer, SetReadFrom: &timestamppb.Timestamp{Seconds: queueReadFrom}}
 }
 
+// UnmarkQueue returns the change that undoes [MarkQueue]. The earlier read_from is lost, so a reader then gets every copy.
+func UnmarkQueue(consumer string) *Ydb_Topic.AlterConsumer {
+	return &Ydb_Topic.AlterConsumer{Name: consumer, SetReadFrom: &timestamppb.Timestamp{Seconds: queueReadFrom - 1}}
+}
+
 // IsQueueConsumer reports whether c has the name or a mark of a consumer of a queue or an SNS topic, which would lose the
 // messages that anyone else commits with c. c may be nil.
 func IsQueueConsumer(c *Ydb_Topic.Consumer) bool {

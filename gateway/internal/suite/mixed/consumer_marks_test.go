@@ -263,8 +263,9 @@ func TestReaderGetsTheCopyOfAMessageThatItsPositionHasPassed(t *testing.T) {
 func TestReaderIsRefusedOnceItsConsumerIsMadeAQueue(t *testing.T) {
 	t.Parallel()
 	for name, take := range map[string]func(library){
-		"by a receive": func(l library) { l.Receive(lookedUpLedger, object{"VisibilityTimeout": 0}) },
-		"by a period":  func(l library) { setOne(l.Stack, lookedUpLedger, "MessageRetentionPeriod", "3600") },
+		"by a receive":    func(l library) { l.Receive(lookedUpLedger, object{"VisibilityTimeout": 0}) },
+		"by its creation": func(l library) { l.CreateQueue(lookedUpLedger, object{"FifoQueue": "true"}) },
+		"by a period":     func(l library) { setOne(l.Stack, lookedUpLedger, "MessageRetentionPeriod", "3600") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
@@ -282,6 +283,51 @@ func TestReaderIsRefusedOnceItsConsumerIsMadeAQueue(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestQueueWithAStartTimeIsMarkedOnceItHasPassedThatTime(t *testing.T) {
+	t.Parallel()
+	runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+		l.sendInOrder("hidden")
+		testcheck.Sleep(time.Minute)
+		l.wantLedger(t, topicclient.ReaderOptions{AddConsumer: true, StartAt: time.Now()})
+		l.sendInOrder("first")
+		l.CreateQueue(lookedUpLedger, object{"FifoQueue": "true"})
+		testcheck.Sleep(5 * time.Minute)
+		l.wantNoReader(t) // The consumer cannot have a mark yet.
+		l.WantDrained(lookedUpLedger, "first")
+
+		l.sendInOrder("backlog")
+		testcheck.Sleep(2 * time.Minute)
+		if _, err := l.openLedger(topicclient.ReaderOptions{}); !strings.Contains(fmt.Sprint(err), "a queue's own consumer") {
+			t.Fatalf("OpenReader returned %v", err)
+		}
+		l.WantDrained(lookedUpLedger, "backlog")
+	})
+}
+
+// wantNoReader checks that an operator cannot drop the consumer "ledger".
+func (l library) wantNoReader(t *testing.T) {
+	t.Helper()
+	w := l.AdminDo(admin.Options{}, http.MethodPost, lookedUpLedger+"/readers/drop?reader=ledger")
+	if w.Code == http.StatusOK {
+		t.Fatalf("the consumer was dropped: %s", w.Body)
+	}
+}
+
+func TestQueueThatWasCreatedOnAConsumerIsNoReaderUntilItIsDeleted(t *testing.T) {
+	t.Parallel()
+	runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+		l.addLedgerInYDB()
+		l.sendInOrder("sent")
+		l.CreateQueue(lookedUpLedger, object{"FifoQueue": "true"})
+		l.Call("DeleteQueue", object{"QueueUrl": libraryQueue})
+		l.wantNoReader(t)
+
+		l.Call("DeleteQueue", object{"QueueUrl": lookedUpLedger})
+		l.wantLedger(t, topicclient.ReaderOptions{}, "sent")
+		l.AdminCall(http.MethodPost, libraryQueue+"/readers/drop?reader=ledger", new(admin.ReaderResult))
+	})
 }
 
 func TestOperatorCannotChangeALookedUpConsumer(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
+	"sqsgate/internal/ydb"
 )
 
 func TestDeletingAllListedQueuesKeepsAnotherApplicationsConsumers(t *testing.T) {
@@ -33,6 +34,7 @@ func TestDeletingAllListedQueuesKeepsAnotherApplicationsConsumers(t *testing.T) 
 					s.QueueAttributes("orders@automatic")
 				}
 
+				testcheck.Elapse(time.Second)
 				for _, queue := range s.QueueNames() {
 					s.Call("DeleteQueue", object{"QueueUrl": queue})
 				}
@@ -42,6 +44,9 @@ func TestDeletingAllListedQueuesKeepsAnotherApplicationsConsumers(t *testing.T) 
 					t.Errorf("the catalog still has %v", left)
 				}
 				s.WantConsumers("/local/orders", "counted", "named")
+				if named := ydb.ConsumerOf(s.DescribeYDBTopic("/local/orders"), "named"); ydb.IsQueueConsumer(named) {
+					t.Errorf("the consumer %v is still marked as a queue's", named)
+				}
 				s.WantConsumers("/local/single", "shop")
 				s.QueueAttributes("single@shop")
 			})
