@@ -89,8 +89,8 @@ func (p *Plan) DropUnreferenced(match func(*Queue) bool) (dropped []string) {
 func (p *Plan) NoteDoubtfulConsumers() {
 	for _, q := range p.Queues {
 		if q.Saved != nil && q.Saved.Use() != api.ConsumerUsed {
-			p.Notef("queue %q: if its consumer is another application's, remove it from the file, because a declared consumer gets an availability period, "+
-				"and a missing one is recreated as a queue", q.Name)
+			p.Notef("queue %q: if its consumer is another application's, remove it from the file, because a declared consumer becomes the queue's, "+
+				"and a missing one is recreated", q.Name)
 		}
 	}
 }
