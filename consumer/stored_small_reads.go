@@ -10,7 +10,7 @@ import (
 // count under Spec.SparesReads can still be exact if it takes almost none of the read quota.
 
 const (
-	// smallReadMessages limits the cost of a read if the server's sums of written bytes are too low, as after a restart.
+	// smallReadMessages limits the cost of a read if the server's sums of written bytes, which are estimates, are too low.
 	smallReadMessages = 100
 	// smallReadPause is the minimum time between two reads of a growing partition, because observers can poll at any rate.
 	smallReadPause = 5 * time.Second
@@ -47,14 +47,17 @@ func (p *storedPartition) isSmallRead(described *ydb.Partition, earlier *partiti
 // wroteAtMost reports whether the server's sums show that a partition, which was written to in the last period, got at most
 // limit bytes in it.
 func wroteAtMost(p *ydb.Partition, period time.Duration, limit int64) bool {
-	var bytes int64
-	switch {
-	case period < time.Minute:
-		bytes = p.BytesLastMinute
-	case period < time.Hour:
-		bytes = p.BytesLastHour
-	case period < 24*time.Hour:
-		bytes = p.BytesLastDay
+	window, bytes := time.Minute, p.BytesLastMinute
+	if period >= window {
+		window, bytes = time.Hour, p.BytesLastHour
 	}
-	return bytes > 0 && bytes <= limit
+
+	// A tablet's restart resets all sums. Only a write before the window, which the day's sum still has, rules that out.
+	if period >= window || bytes >= p.BytesLastDay {
+		return false
+	}
+
+	// A sum is an estimate, in which the share of a write can fall evenly to nothing during the window.
+	leastShare := 1 - float64(period)/float64(window)
+	return bytes > 0 && float64(bytes) <= leastShare*float64(limit)
 }

@@ -23,6 +23,7 @@ import (
 	"sqsgate/gateway/console"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
+	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
 
@@ -327,7 +328,7 @@ func TestIdleQueueDoesNotCountAFewCopiesForAnother(t *testing.T) {
 		s.Send("orders", "first")
 		s.Send("orders", "second")
 		s.FailAll("orders")
-		s.Send("orders", strings.Repeat("x", observedBytes)) // The sum of the day is too high to permit a read.
+		s.Send("orders", strings.Repeat("x", observedBytes)) // The day's sum proves that the tablet has not restarted since.
 		s.Call("PurgeQueue", object{"QueueUrl": "orders@billing"})
 		testcheck.Elapse(2 * time.Hour)
 
@@ -346,6 +347,65 @@ func TestIdleQueueDoesNotCountAFewCopiesForAnother(t *testing.T) {
 			t.Error("the queue is loaded")
 		}
 	})
+}
+
+func TestIdleQueueIsNotReadIfTheSumsMayOmitItsBacklog(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		restarts bool
+		age      time.Duration // of the backlog when it is counted
+	}{
+		"the minute's sum is reset":  {restarts: true, age: 10 * time.Second},
+		"the hour's sum is reset":    {restarts: true, age: 10 * time.Minute},
+		"the day's sum is reset":     {restarts: true, age: time.Hour},
+		"the minute's sum has waned": {age: 56 * time.Second},
+	} {
+		for _, wasRead := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, "/read before=", wasRead), func(t *testing.T) {
+				runWithReadQuota(t, func(t *testing.T, s *teststack.Stack) {
+					s.CreateQueue("orders", nil)
+					s.CreateQueue("orders@billing", nil)
+					s.Send("orders", "old")
+					s.Call("PurgeQueue", object{"QueueUrl": "orders@billing"})
+					testcheck.Elapse(20 * time.Minute)
+					if teststack.IsLoaded(s, "orders@billing") {
+						t.Fatal("the queue is still loaded")
+					}
+
+					// A description begins one of the server's minutes, at whose end the backlog is written.
+					_, err := ydb.Describe(t.Context(), s.Conn.Topics(), ydb.DescribeRequest{Path: "/local/orders", Stats: true})
+					testcheck.Must(t, err)
+					testcheck.Elapse(58 * time.Second)
+
+					metrics := teststack.NewScraper(t, s, teststack.AllQueues())
+					visible := 6.0
+					if wasRead {
+						s.Send("orders", "small")
+						wantBilling(t, s, metrics, time.Second, 1, 1)
+						visible++
+					}
+					for range 5 {
+						s.Send("orders", strings.Repeat("x", observedBytes))
+					}
+					if c.restarts {
+						s.Control.RestartPartition("/local/orders", 0, false)
+					}
+					s.Send("orders", "last")
+					s.Call("PurgeQueue", object{"QueueUrl": "orders"})
+					testcheck.Elapse(c.age)
+					s.Receive("orders", object{"WaitTimeSeconds": 0})
+
+					before := s.Control.ChargedReadBytes("/local/orders")
+					if got := metrics.Refreshed()["messages orders@billing visible"]; got != visible {
+						t.Errorf("%v messages are visible, want %v", got, visible)
+					}
+					if read := s.Control.ChargedReadBytes("/local/orders") - before; read != 0 {
+						t.Errorf("the count has read %d bytes, want none", read)
+					}
+				})
+			})
+		}
+	}
 }
 
 func TestAgeOfARecreatedIdleQueue(t *testing.T) {
