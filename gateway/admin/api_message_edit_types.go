@@ -13,6 +13,13 @@ import (
 // ErrConflict is wrapped by errors that say why the present state does not allow a request.
 var ErrConflict = errors.New("the request cannot be carried out")
 
+// MaxSkippedGroups limits the FIFO groups that a redrive can skip, so that their encoded list stays below 16 KiB.
+const MaxSkippedGroups = 3000
+
+// ErrTooManySkippedGroups is the ErrConflict that ends a redrive. A request with the same skipped groups cannot succeed later.
+var ErrTooManySkippedGroups = fmt.Errorf("%w: more than %d message groups are in flight or have a message without a source; "+
+	"stop the consumers or name a destination, and repeat the redrive", ErrConflict, MaxSkippedGroups)
+
 // Editor is the part of Queues that changes selected messages. Its methods must return
 // when ctx ends. Their errors are those of Peeker, and ErrConflict. The caller checks that changes are
 // allowed, and writes the audit record.

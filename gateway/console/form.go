@@ -71,7 +71,7 @@ func (p *page) run(r *http.Request, do action, form input) string {
 		return withParameter(next, "done", done)
 	}
 
-	p.Refused = errors.Is(err, admin.ErrInvalidQuery) || errors.Is(err, admin.ErrNoQueue)
+	p.Refused = errors.Is(err, admin.ErrInvalidQuery) || errors.Is(err, admin.ErrNoQueue) || errors.Is(err, admin.ErrTooManySkippedGroups)
 	if !form.Has(fieldProgress) { // A change that has begun has no fields.
 		err = atField(err, form.Values)
 	}

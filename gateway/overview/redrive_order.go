@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/binary"
-	"fmt"
 	"hash/crc32"
 	"maps"
 	"slices"
@@ -18,9 +17,6 @@ import (
 // A redrive from a FIFO queue must keep each group's order. If a message is in flight or was skipped, the later
 // messages of its group must stay too. A skipped message may be visible again when a later page is processed, so
 // the client carries the skipped groups from page to page.
-
-// maxSkippedGroups limits the FIFO groups that a redrive can skip, so that their encoded list stays below 16 KiB.
-const maxSkippedGroups = 3000
 
 // skippedGroups has the hashes of the groups in which a redrive has left a message behind. A hash collision is
 // safe: it only makes the redrive skip an extra group.
@@ -43,8 +39,8 @@ func parseSkippedGroups(token string) (skippedGroups, error) {
 	switch {
 	case err != nil || len(raw)%crc32.Size != 0:
 		return nil, invalidQuery("skipped_groups is %.64q, which is not a valid token", token)
-	case len(raw) > maxSkippedGroups*crc32.Size:
-		return nil, fmt.Errorf("%w: more than %d message groups are in flight or have a message without a source; stop the consumers or name a destination, and repeat the redrive", admin.ErrConflict, maxSkippedGroups)
+	case len(raw) > admin.MaxSkippedGroups*crc32.Size:
+		return nil, admin.ErrTooManySkippedGroups
 	}
 	s := skippedGroups{}
 	for hash := range slices.Chunk(raw, crc32.Size) {

@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"encoding/base64"
 	"fmt"
 	"html"
 	"net/http"
@@ -75,6 +76,32 @@ func TestConsoleChangesOnlyWhatItHasCounted(t *testing.T) {
 		v.WantPage(http.StatusOK, confirmCounted(v, path, counted), "Deleted 1 message.")
 		if left := slices.Sorted(slices.Values(s.Drain(u))); !slices.Equal(left, []string{"1", "2", "3"}) {
 			t.Errorf("the queue has %q left", left)
+		}
+	})
+}
+
+func TestConsoleOffersNoContinueAfterTooManySkippedGroups(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		u := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
+		s.CreateQueue("target.fifo", object{"FifoQueue": "true"})
+		s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "m", "MessageGroupId": "g", "MessageDeduplicationId": "m"})
+		v := s.OpenConsole(console.Options{})
+		path := v.RedirectOf("/ui/queues/q.fifo/messages/redrive?state=visible")
+
+		// This is the form after steps that have skipped 3,001 groups, each of which has a hash of four bytes.
+		page := v.Request(http.StatusBadRequest, path, url.Values{
+			"do": {"change"}, "csrf": {v.CSRF()}, "to": {"target.fifo"}, "positions": valuesOf(steps(v, path), "positions"),
+			"tally": {"redrive 0 3001 0 0 0 3002"}, "skipped_groups": {base64.RawURLEncoding.EncodeToString(make([]byte, 3001*4))},
+		}).Body.String()
+		text := teststack.PageText(page)
+		for _, want := range []string{"More than 3000 message groups", "stop the consumers", "This change cannot continue."} {
+			if !strings.Contains(text, want) {
+				t.Errorf("the page lacks %q: %s", want, text)
+			}
+		}
+		if strings.Contains(page, ">Continue<") {
+			t.Error("the page offers Continue, want only Stop")
 		}
 	})
 }
