@@ -1,6 +1,7 @@
 package topictest
 
 import (
+	"fmt"
 	"path"
 	"strings"
 	"time"
@@ -140,6 +141,8 @@ func gatewayTests() []behaviour {
 			first = s.readFrom(written).batch().GetMessageData()[0].GetOffset()
 			s.saw("read_from at the exact write time of offset %d starts at offset %d", target, first)
 		}},
+		// A consumer's mark is such a time (gateway/catalog/FORMAT.md).
+		{"a consumer's read_from before 1993 is described, resets no offset and skips no message", markConsumer},
 		// partition_actor.cpp Handle(TEvCommitRange)
 		{"a session commits what it has never read, and shows its name", func(s *subject) {
 			s.create(nil)
@@ -222,6 +225,35 @@ func (s *subject) removeDirectories(dirs ...string) {
 	for _, dir := range dirs {
 		if res, err := s.scheme().RemoveDirectory(ctx, &Ydb_Scheme.RemoveDirectoryRequest{Path: dir}); err != nil || res.GetOperation().GetStatus() != Ydb.StatusIds_SUCCESS {
 			s.Errorf("%s stays: %v, %v", dir, res, err)
+		}
+	}
+}
+
+// markConsumer gives a consumer with a backlog the lowest mark of a reader, that of a queue, and the highest of a reader.
+func markConsumer(s *subject) {
+	const committed, end = 1, 3
+	s.create(nil)
+	s.fill(end)
+	s.setOffset(committed, "", Ydb.StatusIds_SUCCESS)
+
+	for _, mark := range []int64{100_000_000, 700_000_000, 699_999_999} {
+		res, err := s.topics.AlterTopic(s.ctx, &Ydb_Topic.AlterTopicRequest{
+			Path: s.path, AlterConsumers: []*Ydb_Topic.AlterConsumer{{Name: "c", SetReadFrom: &timestamppb.Timestamp{Seconds: mark}}},
+		})
+		s.must(res, err, Ydb.StatusIds_SUCCESS, nil)
+		s.awaitChange(fmt.Sprintf("the read_from %d s", mark), func(d *Ydb_Topic.DescribeTopicResult) bool {
+			return d.GetConsumers()[0].GetReadFrom().GetSeconds() == mark
+		})
+
+		r := s.read("c")
+		r.accept()
+		r.credit(1 << 20)
+		if first := r.take(1)[0].GetOffset(); first != committed {
+			s.Errorf("with the read_from %d s, the session starts at offset %d, want %d", mark, first, committed)
+		}
+		r.close()
+		if got := s.committed(0); got != committed {
+			s.Errorf("with the read_from %d s, the committed offset is %d, want %d", mark, got, committed)
 		}
 	}
 }
