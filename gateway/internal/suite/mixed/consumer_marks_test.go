@@ -315,6 +315,31 @@ func (l library) wantNoReader(t *testing.T) {
 	}
 }
 
+func TestDeclarationClaimsAConsumer(t *testing.T) {
+	t.Parallel()
+	for _, lookedUp := range []bool{true, false} {
+		t.Run(fmt.Sprint("looked up=", lookedUp), func(t *testing.T) {
+			runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+				l.addLedgerInYDB()
+				l.sendInOrder("deleted", "left")
+				if lookedUp {
+					l.Call("GetQueueUrl", object{"QueueName": lookedUpLedger})
+				}
+				l.Declare(teststack.DeclaredQueue(lookedUpLedger, teststack.Attributes{"FifoQueue": "true"}))
+				testcheck.Sleep(time.Second)
+				l.WantNeverLoaded(lookedUpLedger)
+
+				l.wantNoReader(t)
+				if _, err := l.openLedger(topicclient.ReaderOptions{}); !strings.Contains(fmt.Sprint(err), "a queue's own consumer") {
+					t.Fatalf("OpenReader returned %v, want a refusal of a queue's consumer", err)
+				}
+				l.WantEdit(lookedUpLedger, "delete?contains=deleted", admin.EditResult{Matched: 1, Changed: 1})
+				l.WantDrained(lookedUpLedger, "left")
+			})
+		})
+	}
+}
+
 func TestQueueThatWasCreatedOnAConsumerIsNoReaderUntilItIsDeleted(t *testing.T) {
 	t.Parallel()
 	runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
