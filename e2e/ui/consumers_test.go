@@ -33,6 +33,10 @@ func TestLaggingConsumer(t *testing.T) {
 	b.see("#consumers", "nightly")
 
 	// A change that the gateway would refuse is not offered.
+	b.open(http.StatusOK, "/ui/queues/orders@shop")
+	b.see("#refusal", "sqsgate readers skip")
+	b.await(`!document.querySelector("[data-dialog=purge]")`)
+	b.inspect("readers-consumer")
 	b.open(http.StatusConflict, "/ui/queues/orders@shop/messages/delete?contains=paid")
 	b.see("#failure", "sqsgate readers skip")
 }

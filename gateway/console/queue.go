@@ -68,6 +68,7 @@ func (c *Console) ofQueue(show view) view {
 		if !c.opts.ReadOnly && !isLiveUpdate(r) { // Only then does the page have the delete dialog.
 			p.Doubt = c.doubtAbout(ctx, &q)
 			p.Deletes = c.deletionOf(ctx, p.Queue.Name, p.Doubt)
+			p.Refusal = c.refusalOf(ctx, &q, p.Doubt)
 		}
 		p.Readers = c.readersOf(ctx, r, p)
 		return show(ctx, r, p)
@@ -126,6 +127,21 @@ func (c *Console) doubtAbout(ctx context.Context, q *catalog.Queue) string {
 		return onlyLookedUp
 	}
 	return ""
+}
+
+// refusalOf returns catalog.ErrReadersConsumer if the consumer of q is known to be a reader's. doubt comes from doubtAbout.
+func (c *Console) refusalOf(ctx context.Context, q *catalog.Queue, doubt string) error {
+	if doubt != onlyLookedUp {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, queueCountWait)
+	defer cancel()
+
+	if err := c.opts.Catalog.CheckChangeable(ctx, q); errors.Is(err, catalog.ErrReadersConsumer) {
+		return err
+	}
+	return nil
 }
 
 type queueOverview struct {

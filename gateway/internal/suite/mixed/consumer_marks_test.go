@@ -355,6 +355,32 @@ func TestQueueThatWasCreatedOnAConsumerIsNoReaderUntilItIsDeleted(t *testing.T) 
 	})
 }
 
+func TestConsoleOffersNoChangeOfALookedUpConsumer(t *testing.T) {
+	t.Parallel()
+	runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+		l.addLedgerInYDB()
+		l.Call("GetQueueUrl", object{"QueueName": lookedUpLedger})
+		l.CreateQueue("other.fifo", object{"FifoQueue": "true", "RedrivePolicy": teststack.RedrivePolicy(lookedUpLedger, 5)})
+		browser := l.OpenConsole(console.Options{})
+		wantOffered := func(want bool) {
+			t.Helper()
+			page := browser.WantPage(http.StatusOK, "/ui/queues/"+lookedUpLedger+"/dead-letters", "Delete queue")
+			for _, button := range []string{">Purge queue</button>", ">Send message</button>", ">Redrive all messages</button>"} {
+				if got := strings.Contains(page, button); got != want {
+					t.Errorf("the page has %s: %t, want %t", button, got, want)
+				}
+			}
+			if got := strings.Contains(page, "sqsgate readers skip"); got == want {
+				t.Errorf("the page names the remedy: %t, want %t", got, !want)
+			}
+		}
+		wantOffered(false)
+
+		l.CreateQueue(lookedUpLedger, object{"FifoQueue": "true"})
+		wantOffered(true)
+	})
+}
+
 func TestOperatorCannotChangeALookedUpConsumer(t *testing.T) {
 	t.Parallel()
 	const remedy = "sqsgate readers skip"

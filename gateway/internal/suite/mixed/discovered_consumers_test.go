@@ -116,7 +116,7 @@ func TestDialogsWarnOfALookedUpConsumer(t *testing.T) {
 		}
 		wantWarnings("q", 0)
 		wantWarnings("q@billing", 0)
-		wantWarnings("q@shop", 2, "It was only looked up", "does not purge", "Deleting the queue keeps", "Only the queue's attributes and tags are deleted")
+		wantWarnings("q@shop", 1, "It was only looked up", "sqsgate readers skip", "Deleting the queue keeps", "Only the queue's attributes and tags are deleted")
 
 		restore := s.RejectJournal("q@shop", Ydb.StatusIds_UNAUTHORIZED)
 		wantWarnings("q@shop", 2, "could not check")
