@@ -17,6 +17,8 @@ const (
 	plannedPercent = 80
 	// lagSeconds is how long the oldest message must have been visible before a queue counts as lagging.
 	lagSeconds = 10
+	// starvedSeconds is the lag from which the queues of a topic may have had nothing to commit for as long as a session lasts.
+	starvedSeconds = 30
 )
 
 // readQuotaWarning returns a warning if a queue lags and the readers of its topic need more than the read quota, or
@@ -26,7 +28,8 @@ func (o *Overview) readQuotaWarning(q *catalog.Queue, seen *consumer.Overview, a
 		return ""
 	}
 
-	readers := o.readersAmong(consumers, age == nil)
+	starves := age == nil || *age >= starvedSeconds
+	readers := o.readersAmong(consumers, starves)
 	reading := slices.ContainsFunc(readers, func(r *catalog.Queue) bool { return r.Name == q.Name })
 	busiest := busiestPartition(seen.Partitions)
 	if !reading || len(readers) < 2 || busiest == nil {
@@ -65,9 +68,9 @@ func lags(q *catalog.Queue, seen *consumer.Overview, age *float64) bool {
 
 // readersAmong returns the queues and SNS topics that are currently reading the topic. For a queue at another gateway,
 // it infers that from an open session of the queue's YDB consumer. A gateway keeps that session open for 30 s after
-// each commit. Queues that starve for reads have nothing to commit, so if countFailed suggests starvation, uncommitted
+// each commit. Queues that starve for reads have nothing to commit, so if the described queue starves, uncommitted
 // messages count in place of a session.
-func (o *Overview) readersAmong(consumers []topicConsumer, countFailed bool) (readers []*catalog.Queue) {
+func (o *Overview) readersAmong(consumers []topicConsumer, starves bool) (readers []*catalog.Queue) {
 	for i := range consumers {
 		c := &consumers[i]
 		if c.Entry == nil {
@@ -75,7 +78,7 @@ func (o *Overview) readersAmong(consumers []topicConsumer, countFailed bool) (re
 		}
 
 		ownedElsewhere := len(o.broker.OtherOwners(c.Entry)) > 0
-		mayStarve := countFailed && c.uncommitted != nil && *c.uncommitted > 0
+		mayStarve := starves && c.uncommitted != nil && *c.uncommitted > 0
 		if o.broker.IsOpen(c.Entry) || (ownedElsewhere && (c.hasSession || mayStarve) && !c.onlyFound) {
 			readers = append(readers, c.Entry)
 		}

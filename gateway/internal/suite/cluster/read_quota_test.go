@@ -12,8 +12,8 @@ import (
 	"sqsgate/topicd"
 )
 
-// Five queues read a partition that gets 60% of its write speed. They starve for so long that they commit nothing, and
-// counting their messages fails too.
+// Five queues read a partition that gets 60% of its write speed. They starve for so long that they commit nothing.
+// Their counts read no message, and so still succeed.
 func TestEveryGatewayNamesAnExhaustedReadQuota(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -46,14 +46,15 @@ func TestEveryGatewayNamesAnExhaustedReadQuota(t *testing.T) {
 		}
 
 		testcheck.Elapse(90 * time.Second)
-		failedCounts := 0
+		var longestLag float64
 		for time.Until(end) > 30*time.Second {
 			for _, name := range names {
 				for i, gateway := range f.All {
 					shown := gateway.DescribeQueue(name)
 					if shown.OldestAgeSeconds == nil {
-						failedCounts++
+						t.Fatalf("gateway %d has no age for %s: errors %q", i, name, shown.Errors)
 					}
+					longestLag = max(longestLag, *shown.OldestAgeSeconds)
 					if !strings.Contains(strings.Join(shown.Warnings, "\n"), "read quota") {
 						t.Errorf("gateway %d does not name the read quota for %s: %+v, errors %q", i, name, shown.Counts, shown.Errors)
 					}
@@ -61,8 +62,8 @@ func TestEveryGatewayNamesAnExhaustedReadQuota(t *testing.T) {
 			}
 			testcheck.Elapse(5 * time.Second)
 		}
-		if failedCounts == 0 {
-			t.Error("no count has starved")
+		if longestLag < 60 {
+			t.Errorf("the longest lag is %g s, so no queue has starved", longestLag)
 		}
 	})
 }
