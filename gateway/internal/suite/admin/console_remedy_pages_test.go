@@ -16,6 +16,7 @@ import (
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/testing/teststack"
+	"sqsgate/topicd"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
@@ -135,7 +136,9 @@ func TestConsoleShowsOneProducerAtTheWriteSpeed(t *testing.T) {
 func TestConsoleShowsSendsThatWait(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.Run(t, teststack.WithQuotas(0), func(t *testing.T, s *teststack.Stack) {
+	opts := teststack.WithQuotas(0)
+	opts.Profile = topicd.ProfileMain // It accepts 500 deduplication IDs a second.
+	teststack.Run(t, opts, func(t *testing.T, s *teststack.Stack) {
 		url := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 		flood(s, t, url, "", 400, 100, time.Second/80)()
 		s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/q.fifo", atMessageRate)
