@@ -16,9 +16,9 @@ import (
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/testing/teststack"
-	"sqsgate/topicd"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
+	"sqsgate/topicd"
 )
 
 // fivePerSecond limits a FIFO partition to five messages per second. Those of sendBatches then take about 1,400 bytes.
