@@ -42,6 +42,6 @@ compare() {
 
 compare publisher '^- '
 compare worker '^- '
-compare topicclient '^- ' '^- ReaderOptions\.SDK: removed$'
+compare topicclient '^- ' '^- (ReaderOptions\.SDK: removed|Reader: old is comparable, new is not)$'
 compare codec "^- [(*]*($shown)[).:]"
 exit $status
