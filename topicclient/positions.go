@@ -39,7 +39,7 @@ type Positions struct {
 // startPosition returns the position of a new assignment. d has the consumer's offsets.
 func (r *Reader) startPosition(ctx context.Context, d *topicapi.Description, partition, end int64) (position int64, err error) {
 	// An ancestor's own Reader would notice too, but perhaps only after this partition has overtaken its messages.
-	for _, id := range append(ancestorsOf(d, partition), partition) {
+	for _, id := range append(d.Ancestors(partition), partition) {
 		if position, err = r.checkedPosition(ctx, d, d.Partition(id)); err != nil {
 			return 0, err
 		}

@@ -96,7 +96,7 @@ func (r *Reader) startFrom(d *topicapi.Description, partition int64) start {
 		readFrom = r.startAt
 	}
 	return start{
-		ancestors: ancestorsOf(d, partition), consumer: consumer, readFrom: readFrom.UnixMilli(),
+		ancestors: d.Ancestors(partition), consumer: consumer, readFrom: readFrom.UnixMilli(),
 		keptUnread: topicapi.KeptUnread(d.Topic, consumer.Name),
 	}
 }
@@ -112,16 +112,6 @@ func (s *session) await(ctx context.Context, from *describer, holds func(*topica
 			return d, err
 		}
 	}
-}
-
-// ancestorsOf omits those that the server has removed.
-func ancestorsOf(d *topicapi.Description, partition int64) (ancestors []int64) {
-	for _, parent := range d.Partition(partition).Parents {
-		if d.Partition(parent) != nil {
-			ancestors = append(append(ancestors, parent), ancestorsOf(d, parent)...)
-		}
-	}
-	return ancestors
 }
 
 // unfinished reports whether an ancestor has yet to be committed to its end. YDB requires that even if its messages have

@@ -41,26 +41,12 @@ type Offsets map[int64]int64
 
 // Unfinished returns an ancestor of p in which the offsets leave messages to be read, or nil.
 func (o Offsets) Unfinished(d *ydb.Description, p *ydb.Partition) *ydb.Partition {
-	for _, ancestor := range relatives(d, p, parentsOf) {
-		if max(o[ancestor.ID], ancestor.Start) < ancestor.End {
+	for _, id := range d.Ancestors(p.ID) {
+		if ancestor := d.Partition(id); max(o[id], ancestor.Start) < ancestor.End {
 			return ancestor
 		}
 	}
 	return nil
-}
-
-func parentsOf(p *ydb.Partition) []int64  { return p.Parents }
-func childrenOf(p *ydb.Partition) []int64 { return p.Children }
-
-// relatives returns the ancestors or the descendants of p that the topic still has.
-func relatives(d *ydb.Description, p *ydb.Partition, next func(*ydb.Partition) []int64) (all []*ydb.Partition) {
-	for _, id := range next(p) {
-		if relative := d.Partition(id); relative != nil {
-			all = append(all, relative)
-			all = append(all, relatives(d, relative, next)...)
-		}
-	}
-	return all
 }
 
 // DescribeStopped returns a reader's offsets, or ErrConnected.
@@ -164,8 +150,8 @@ func (m *move) differs(p *ydb.Partition) bool {
 
 // leadsChange reports whether p is in the frontier, and it or one of its relatives needs a commit.
 func (m *move) leadsChange(p *ydb.Partition) bool {
-	lineage := slices.Concat(relatives(m.d, p, parentsOf), relatives(m.d, p, childrenOf))
-	return m.inFrontier(p) && (m.differs(p) || slices.ContainsFunc(lineage, m.differs))
+	lineage := slices.Concat([]int64{p.ID}, m.d.Ancestors(p.ID), m.d.Descendants(p.ID))
+	return m.inFrontier(p) && slices.ContainsFunc(lineage, func(id int64) bool { return m.differs(m.d.Partition(id)) })
 }
 
 // reopens reports whether the move goes back into a split partition that the reader has finished.

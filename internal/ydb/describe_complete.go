@@ -24,6 +24,27 @@ func (d *Description) Partition(id int64) *Partition {
 	return &d.Partitions[i]
 }
 
+// Ancestors returns the IDs of a partition's ancestors, beginning with its parent. It omits those that the server has
+// removed. d must have the partition.
+func (d *Description) Ancestors(id int64) []int64 {
+	return d.relatives(id, func(p *Partition) []int64 { return p.Parents })
+}
+
+// Descendants is like Ancestors, for a partition's children and their descendants.
+func (d *Description) Descendants(id int64) []int64 {
+	return d.relatives(id, func(p *Partition) []int64 { return p.Children })
+}
+
+func (d *Description) relatives(id int64, next func(*Partition) []int64) (all []int64) {
+	for _, relative := range next(d.Partition(id)) {
+		if d.Partition(relative) != nil {
+			all = append(all, relative)
+			all = append(all, d.relatives(relative, next)...)
+		}
+	}
+	return all
+}
+
 // checkComplete returns errIncomplete if the DescribeTopic response has evidently omitted a partition. It tolerates
 // other inconsistencies, because a retry would not fix them, and the topic would be unusable for good.
 func (d *Description) checkComplete() error {
