@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 apidiff=$(realpath "$1")
-release=78024eae
+release=77c1246a
 module=$(go list -m)
 
 # The manual shows these names of package codec, or needs them to call those that it shows. The others are the server's.
@@ -42,6 +42,6 @@ compare() {
 
 compare publisher '^- '
 compare worker '^- '
-compare topicclient '^- ' '^- (ReaderOptions\.SDK: removed|Reader: old is comparable, new is not)$'
+compare topicclient '^- '
 compare codec "^- [(*]*($shown)[).:]"
 exit $status
