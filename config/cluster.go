@@ -41,11 +41,11 @@ func clusterDatabase(address string) (string, error) {
 // such as the token that the SDK accepts there.
 func withoutPassword(address string) string {
 	scheme, rest, _ := strings.Cut(address, "://")
-	if i := strings.LastIndex(rest, "@"); i >= 0 {
-		if strings.Contains(rest[:i], "?") { // the @ may be inside a parameter
+	if login, host, found := strings.CutLast(rest, "@"); found {
+		if strings.Contains(login, "?") { // the @ may be inside a parameter
 			return scheme + "://" + mask
 		}
-		address = scheme + "://" + mask + rest[i:]
+		address = scheme + "://" + mask + "@" + host
 	}
 	if base, _, found := strings.Cut(address, "?"); found {
 		return base + "?" + mask

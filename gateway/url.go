@@ -49,11 +49,11 @@ func isHost(text string) bool {
 		return false
 	}
 	name := text
-	if i := strings.LastIndexByte(text, ':'); i >= 0 && !strings.HasSuffix(text, "]") {
-		if _, err := strconv.ParseUint(text[i+1:], 10, 16); err != nil {
+	if host, port, found := strings.CutLast(text, ":"); found && !strings.HasSuffix(text, "]") {
+		if _, err := strconv.ParseUint(port, 10, 16); err != nil {
 			return false
 		}
-		name = text[:i]
+		name = host
 	}
 	if inner, ok := strings.CutPrefix(name, "["); ok {
 		address, err := netip.ParseAddr(strings.TrimSuffix(inner, "]"))

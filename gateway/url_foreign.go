@@ -18,11 +18,10 @@ import (
 //	CONTEXT/ACCOUNT/NAME        ElasticMQ with a context path
 //	FOLDER/QUEUE-ID/NAME        Yandex Message Queue
 func foreignName(path string) string {
-	i := strings.LastIndexByte(path, '/')
-	if i < 0 {
+	front, name, found := strings.CutLast(path, "/")
+	if !found {
 		return ""
 	}
-	front, name := path[:i], path[i+1:]
 	first, second, _ := strings.Cut(front, "/")
 	isYandexPath := isYandexID(first) && isYandexID(second)
 	if front == "queue" || isAccount(front[strings.LastIndexByte(front, '/')+1:]) || isYandexPath {

@@ -74,8 +74,8 @@ func topicOfURL(queueURL string) string {
 	if q, ok := migrate.NativeQueue(queueURL); ok {
 		return q.Topic
 	}
-	if at := strings.LastIndexByte(queueURL, '@'); at > strings.LastIndexByte(queueURL, '/') {
-		return queueURL[:at]
+	if topic, consumer, _ := strings.CutLast(queueURL, "@"); !strings.Contains(consumer, "/") {
+		return topic
 	}
 	return queueURL
 }

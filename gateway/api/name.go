@@ -27,10 +27,8 @@ func DefaultsToFIFO(name string) bool {
 // SplitName splits an extended name dir/topic@consumer at its last @. The
 // consumer is empty when the name has none.
 func SplitName(name string) (topic, consumer string) {
-	if i := strings.LastIndexByte(name, '@'); i >= 0 {
-		return name[:i], name[i+1:]
-	}
-	return name, ""
+	topic, consumer, _ = strings.CutLast(name, "@")
+	return topic, consumer
 }
 
 // CheckNewName checks the name of a queue to create. Names with a / or an @ are

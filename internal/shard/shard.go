@@ -49,16 +49,16 @@ func Name(queue string, shard, n int) string {
 
 // ParseName is the inverse of Name. Any other text is a queue with one shard.
 func ParseName(name string) (queue string, shard, n int) {
-	i := strings.LastIndexByte(name, '#')
-	if i < 0 {
+	queue, suffix, found := strings.CutLast(name, "#")
+	if !found {
 		return name, 0, 1
 	}
-	index, count, _ := strings.Cut(name[i+1:], "/")
+	index, count, _ := strings.Cut(suffix, "/")
 	shard, indexErr := strconv.Atoi(index)
 	n, countErr := strconv.Atoi(count)
 	inRange := shard >= 0 && shard < n && n <= Max
 	if indexErr != nil || countErr != nil || !inRange {
 		return name, 0, 1
 	}
-	return name[:i], shard, n
+	return queue, shard, n
 }

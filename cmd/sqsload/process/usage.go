@@ -30,7 +30,8 @@ func CPU(pid int) (used time.Duration, known bool) {
 		return 0, false
 	}
 	// The second field, the command, may hold spaces; it ends with the last ')'.
-	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
+	_, afterCommand, _ := bytes.CutLast(stat, []byte(")"))
+	fields := bytes.Fields(afterCommand)
 	if len(fields) < 13 || fields[0][0] == 'Z' || fields[0][0] == 'X' { // exited but not yet reaped
 		return 0, false
 	}

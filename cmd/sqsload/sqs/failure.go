@@ -59,8 +59,8 @@ func failure(status int, queryError string, response []byte) *Failure {
 		text := bytes.ToValidUTF8(response[:min(len(response), 200)], nil)
 		f.Message = string(bytes.TrimSpace(text))
 	}
-	if at := strings.LastIndexByte(f.Code, '#'); at >= 0 {
-		f.Code = f.Code[at+1:]
+	if _, code, found := strings.CutLast(f.Code, "#"); found {
+		f.Code = code
 	}
 	if f.Code == "" {
 		f.Code, _, _ = strings.Cut(queryError, ";")

@@ -47,9 +47,9 @@ func NewNames(database, queueRoot, stateRoot, consumer string) (Names, error) {
 // Parse returns the canonical form of a queue name, its topic and its consumer.
 // "orders@ydb-sqs-consumer" is "orders" when that is the default consumer.
 func (n Names) Parse(name string) (canonical, topic, consumer string, err error) {
-	canonical, consumer = name, n.Consumer
-	if at := strings.LastIndexByte(name, '@'); at >= 0 {
-		canonical, consumer = name[:at], name[at+1:]
+	canonical, consumer, hasConsumer := strings.CutLast(name, "@")
+	if !hasConsumer {
+		consumer = n.Consumer
 	}
 	if !ValidPart(consumer) || snsentry.IsConsumer(consumer) {
 		return "", "", "", fmt.Errorf("%w: consumer of %q", ErrInvalidName, name)
