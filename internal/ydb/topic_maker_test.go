@@ -84,6 +84,11 @@ func TestCreate(t *testing.T) {
 			if c.fails {
 				return
 			}
+			weaker := strings.Contains(c.last, "false")
+			if warns := strings.Contains(log.String(), "level=WARN"); warns != weaker {
+				t.Errorf("warns: %t, want %t, because only a weaker retention needs attention: %s", warns, weaker, log.String())
+			}
+
 			// The next create starts with the accepted settings and logs nothing more.
 			before := log.String()
 			server.tried = nil
