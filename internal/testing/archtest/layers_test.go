@@ -111,6 +111,7 @@ func TestLibrariesInOnePlace(t *testing.T) {
 		{"github.com/cockroachdb/pebble", []string{"topicd", "e2e", "internal/testing/testgateway", "internal/testing/testserver"}},
 		{"github.com/aws", []string{"cmd/sqsload", "cmd/sqsimport", "e2e", "internal/testing/testgateway", "publisher", "worker"}},
 		{"github.com/alecthomas/kong", []string{"config", "cmd", "internal/testing/testcluster"}},
+		{"github.com/jackc", []string{"topicclient/pgsink"}},
 		{"go.opentelemetry.io", []string{"internal/tracing"}},
 		{"github.com/gorilla/mux", []string{"gateway"}},
 		{"testing", []string{"e2e", "internal/testing"}},

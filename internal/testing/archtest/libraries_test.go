@@ -33,3 +33,13 @@ func TestClientLibrariesLinkOnlyWhatTheyNeed(t *testing.T) {
 		}
 	}
 }
+
+// Only the users of package pgsink need a PostgreSQL driver.
+func TestNothingElseLinksPgx(t *testing.T) {
+	for pkg, want := range map[string]bool{"cmd/sqsgate": false, "cmd/sqsimport": false, "cmd/sqsload": false, "topicclient": false, "worker": false, "topicclient/pgsink": true} {
+		linked := newLoader(t, moduleRoot(t), "./"+pkg).packages
+		if got := slices.ContainsFunc(linked, func(p *listedPackage) bool { return within(p.ImportPath, "github.com/jackc") }); got != want {
+			t.Errorf("%s links pgx: got %t, want %t", pkg, got, want)
+		}
+	}
+}

@@ -1,0 +1,2 @@
+// Package pgsink stores the messages of a topic in PostgreSQL.
+package pgsink
