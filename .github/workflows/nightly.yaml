@@ -50,8 +50,8 @@ jobs:
         run: |
           sudo apt-get update -qq
           sudo apt-get install -y -qq --no-install-recommends nginx haproxy
-      - name: Install PostgreSQL, which the billing example uses
-        if: startsWith(matrix.target, 'billing')
+      - name: Install PostgreSQL, which the billing example and unit tests use
+        if: startsWith(matrix.target, 'billing') || startsWith(matrix.target, 'test')
         run: |
           sudo apt-get update -qq
           sudo apt-get install -y -qq --no-install-recommends postgresql

@@ -11,7 +11,7 @@ import (
 func Slow(t *testing.T) {
 	t.Helper()
 	if testing.Short() && os.Getenv("TESTSIZE_SLOW") == "" {
-		t.Skip("slow; run `make test-bulk`")
+		t.Skip("slow; run `make test-slow`")
 	}
 
 	slowTests.Store(topLevelName(t), true)

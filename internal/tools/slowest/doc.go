@@ -1,5 +1,5 @@
-// Command slowest runs "go test" with its own arguments, and then lists the slowest tests and the skipped ones. Like
-// "go test", it prints a line for each package, and the output of what has failed. CI uses it in place of "go test".
+// Command slowest is CI's "go test". It passes on its arguments, and prints each package's result and what has failed. Then
+// it lists the skipped tests and the slowest ones. In a run of the quick tests, those are all that exceed their limit.
 //
 // If the variable SKIPPED_TESTS_FILE names an existing file, the skipped tests are appended to it instead of being printed.
 package main

@@ -14,8 +14,10 @@ import (
 	"strings"
 )
 
-// listed is how many tests are listed.
-const listed = 15
+const (
+	listed     = 15   // how many tests are listed, unless they are quick ones
+	quickLimit = 0.25 // seconds that a quick test may take
+)
 
 func main() {
 	if err := run(os.Args[1:], os.Stdout); err != nil {
@@ -35,8 +37,8 @@ func run(args []string, out io.Writer) error {
 		return err
 	}
 	show := func(text string) { _, _ = io.WriteString(out, text) } // The exit status does not depend on the output.
-	slowest, skipped := summarize(events, show)
-	show(slowest)
+	ended, skipped := summarize(events, show)
+	show(list(ended, slices.Contains(args, "-short") && os.Getenv("TESTSIZE_SLOW") == ""))
 
 	return errors.Join(test.Wait(), reportSkipped(skipped, show))
 }
@@ -47,10 +49,9 @@ type event struct {
 	Elapsed                       float64 // seconds
 }
 
-// summarize reads events to their end, and returns the lists of the slowest and of the skipped tests. Meanwhile it shows
+// summarize reads events to their end, and returns the top-level tests and the list of the skipped ones. Meanwhile it shows
 // the output of the tests that fail or do not end, and the result of each package.
-func summarize(events io.Reader, show func(string)) (slowest string, skipped []string) {
-	var ended []event
+func summarize(events io.Reader, show func(string)) (ended []event, skipped []string) {
 	output := make(map[string][]event) // by package
 	lines := bufio.NewReader(events)
 	for {
@@ -60,7 +61,7 @@ func summarize(events io.Reader, show func(string)) (slowest string, skipped []s
 			show(string(line))
 		}
 		if err != nil {
-			return list(ended), skipped
+			return ended, skipped
 		}
 		switch e.Action {
 		case "build-output":
@@ -73,14 +74,14 @@ func summarize(events io.Reader, show func(string)) (slowest string, skipped []s
 				delete(output, e.Package)
 				continue
 			}
-			own := func(o event) bool { return o.Test == e.Test }
+			own := slices.DeleteFunc(slices.Clone(output[e.Package]), func(o event) bool { return o.Test != e.Test })
 			if e.Action == "fail" { // With -count, the test may pass later.
-				show(textOf(slices.DeleteFunc(slices.Clone(output[e.Package]), func(o event) bool { return !own(o) })))
+				show(textOf(own))
 			}
 			if e.Action == "skip" {
-				skipped = appendSkipped(skipped, e, output[e.Package])
+				skipped = appendSkipped(skipped, e, own)
 			}
-			output[e.Package] = slices.DeleteFunc(output[e.Package], own)
+			output[e.Package] = slices.DeleteFunc(output[e.Package], func(o event) bool { return o.Test == e.Test })
 			if !strings.Contains(e.Test, "/") {
 				ended = append(ended, e)
 			}
@@ -99,12 +100,15 @@ func textOf(output []event) string {
 	return b.String()
 }
 
-func list(tests []event) string {
+func list(tests []event, quick bool) string {
 	slices.SortStableFunc(tests, func(a, b event) int { return cmp.Compare(b.Elapsed, a.Elapsed) })
-	var b strings.Builder
-	b.WriteString("slowest tests:\n")
-	for _, e := range tests[:min(listed, len(tests))] {
-		fmt.Fprintf(&b, "%8.1f s  %s %s\n", e.Elapsed, e.Package, e.Test)
+	text, shown := "slowest tests:\n", tests[:min(listed, len(tests))]
+	if quick {
+		shown = slices.DeleteFunc(tests, func(e event) bool { return e.Elapsed <= quickLimit })
+		text = fmt.Sprintf("%d quick tests took over %v s:\n", len(shown), quickLimit)
 	}
-	return b.String()
+	for _, e := range shown {
+		text += fmt.Sprintf("%8.2f s  %s %s\n", e.Elapsed, e.Package, e.Test)
+	}
+	return text
 }

@@ -24,12 +24,24 @@ func TestSummarize(t *testing.T) {
 not an event
 `
 	var shown strings.Builder
-	slowest, _ := summarize(strings.NewReader(events), func(text string) { shown.WriteString(text) })
+	ended, _ := summarize(strings.NewReader(events), func(text string) { shown.WriteString(text) })
 	if want := "x.go:1: undefined\ngot 1, want 2\npanic: test timed out\nFAIL a\nnot an event\n"; shown.String() != want {
 		t.Errorf("showed %q, want %q", shown.String(), want)
 	}
-	if want := "slowest tests:\n     3.0 s  a TestSlow\n     0.5 s  a TestQuick\n"; slowest != want {
-		t.Errorf("listed %q, want %q", slowest, want)
+	if got, want := list(ended, false), "slowest tests:\n    3.00 s  a TestSlow\n    0.50 s  a TestQuick\n"; got != want {
+		t.Errorf("listed %q, want %q", got, want)
+	}
+}
+
+func TestEveryQuickTestAboveTheLimitIsListed(t *testing.T) {
+	tests := []event{{Package: "a", Test: "TestAtTheLimit", Elapsed: 0.25}}
+	for range listed + 1 {
+		tests = append(tests, event{Package: "a", Test: "TestAbove", Elapsed: 0.26})
+	}
+
+	want := "16 quick tests took over 0.25 s:\n" + strings.Repeat("    0.26 s  a TestAbove\n", listed+1)
+	if got := list(tests, true); got != want {
+		t.Errorf("listed %q, want %q", got, want)
 	}
 }
 

@@ -13,16 +13,13 @@ var (
 	logEntry = regexp.MustCompile(`^\s+\S+\.go:\d+: (.*)`)
 
 	// runsElsewhere matches the reasons of package testsize. CI runs those tests in another step.
-	runsElsewhere = regexp.MustCompile("; run `make test-(bulk|long)`$")
+	runsElsewhere = regexp.MustCompile("; run `make test-(slow|long)`$")
 )
 
-// appendSkipped adds a line for a skipped test to the list. The reason is the test's last entry in its package's output.
+// appendSkipped adds a line for a skipped test to the list. The reason is the last entry in the test's output.
 func appendSkipped(list []string, test event, output []event) []string {
 	reason := "no reason given"
 	for _, e := range output {
-		if e.Test != test.Test {
-			continue
-		}
 		if match := logEntry.FindStringSubmatch(e.Output); match != nil {
 			reason = match[1]
 		}
