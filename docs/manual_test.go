@@ -44,7 +44,7 @@ func namedHistory(text string) []string {
 
 // retiredCases are the identifiers of deleted edge cases. Earlier releases of the manual give them another meaning.
 var retiredCases = strings.Fields(`C1 C4 C5 C7 C8 D2a D2b D4a D4b D5 D7 D8 D9 D10 D11 D12
-	G1 G3 G5 G6 G7 G9 G14 G15 G17 G20 K4 K5 K6 M3 M4 M6 M9 M10 M11 M12
+	G1 G3 G5 G6 G7 G9 G14 G15 G17 G20 K4 K5 K6 K7 M3 M4 M6 M9 M10 M11 M12
 	P1 P3 P4 R1 R2 R3 R4 R5 R8 R9 S1 S2 S3 S6 S8 S10 S11 T10 T11 T12 W1 W3`)
 
 // Each edge case has its own identifier, a condition, an effect and a remedy.

@@ -121,15 +121,11 @@ func (r *Reader) fill(ctx context.Context, b *batch, next claim, opts BatchOptio
 	r.loadPosition(ctx, c)
 	for ; c.used < len(c.entries) && !c.positionFailed; c.used++ {
 		e := &c.entries[c.used]
-		if e.encoded == nil || e.writtenAt < c.readFrom { // The server finds that time only roughly.
+		if e.encoded == nil || e.offset < c.stored || e.writtenAt < c.readFrom { // The server finds that time only roughly.
 			continue
 		}
-		if e.offset < c.stored { // Somebody may have raised the position to pass the message.
-			r.missedBefore.raise(e.writtenAt + 1)
-			continue
-		}
-		m, err := r.decode(&b.record, c.assignment, e)
-		if m.MaySkip {
+		m, err := r.decode(&b.record, c.partition, e)
+		if m.CopyForOther {
 			continue
 		}
 
@@ -149,12 +145,12 @@ func (r *Reader) fill(ctx context.Context, b *batch, next claim, opts BatchOptio
 	return len(b.messages) < opts.MaxMessages && b.err == nil
 }
 
-// decode converts a buffered message. It leaves out the content of a copy that the consumer may skip.
-func (r *Reader) decode(record *codec.Record, a *assignment, e *fetched) (Received, error) {
-	m := Received{Partition: a.partition, Offset: e.offset, WrittenAt: time.UnixMilli(e.writtenAt).UTC()}
+// decode converts a buffered message. It leaves out the content of a copy for another consumer.
+func (r *Reader) decode(record *codec.Record, partition int64, e *fetched) (Received, error) {
+	m := Received{Partition: partition, Offset: e.offset, WrittenAt: time.UnixMilli(e.writtenAt).UTC()}
 	seqNo, err := e.unpack(record)
-	r.consumerAt(a, e).markCopy(&m, *record, r.topic, seqNo)
-	if err == nil && !m.MaySkip {
+	m.CopyForOther = r.consumer.isCopyForOther(*record, r.topic, seqNo)
+	if err == nil && !m.CopyForOther {
 		m.Message, err = r.contentOf(*record)
 	}
 	if err != nil {

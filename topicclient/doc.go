@@ -50,8 +50,8 @@
 // To use the SDK's reader or listener yourself, start it with [ReaderDecoders] or [ListenerDecoders], and pass each message
 // to [Consumer.Decode].
 //
-// A redrive or a replay appends a copy of a message to the topic. A Reader leaves it out if it has got the original. For the
-// SDK's reader, [Received] says whether the copy is meant for another consumer, and whether yours may skip it.
+// A redrive or a replay appends a copy of a message to the topic. A Reader never delivers a copy that names another
+// consumer. With the SDK's reader, test Received.CopyForOther.
 //
 // # Goroutines
 //

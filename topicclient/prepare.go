@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
 	"sqsgate/internal/retry"
 	topicapi "sqsgate/internal/ydb"
 )
@@ -20,30 +18,23 @@ const describeInterval = time.Second
 // start is what a Reader must know before it reads a partition.
 type start struct {
 	ancestors []int64 // beginning with the parent
-	// consumer and readFrom are found for each assignment, because a seek can change them between two sessions.
-	consumer Consumer
-	readFrom int64 // in Unix milliseconds; earlier messages are committed, but not delivered
-	// keptUnread is how long the topic is certain to keep the messages that the consumer has not committed.
-	keptUnread time.Duration
+	// readFrom is the consumer's start time in Unix milliseconds. Earlier messages are committed, but not delivered. It is
+	// found for each assignment, because a seek can remove it between two sessions.
+	readFrom int64
 	// position is what the application has stored, as far as the Reader knows; see [Positions]. It advances with each batch.
 	position int64
 }
 
-// prepare finds out when and where a new assignment may start. The offsets are those that came with it.
+// prepare finds out when and where a new assignment may start. end is the partition's end offset that came with it.
 //
 // The server can assign a partition before its ancestors are committed, even to another Reader than theirs. Waiting for
 // them keeps each group in order. It also delays the first commit, for which some versions of YDB would end the session.
-func (s *session) prepare(a *assignment, committed int64, stored *Ydb_Topic.OffsetsRange) {
+func (s *session) prepare(a *assignment, end int64) {
 	loop := retry.Loop{Log: s.log, Message: "cannot start a partition"}
 	for {
-		found, err := s.findStart(a.ctx, a.partition, stored.GetEnd())
+		found, err := s.findStart(a.ctx, a.partition, end)
 		switch {
 		case err == nil:
-			hasGap := max(stored.GetStart(), found.position) > committed
-			isNew := committed == 0 && s.addedConsumer // It has missed only what precedes its mark.
-			if hasGap && !isNew && !found.consumer.Added.IsZero() {
-				s.noteMissed(a.ctx, a.partition, found.consumer.Added)
-			}
 			s.inbox.update(func() {
 				a.start = found
 				a.finished = max(a.committed, found.position)
@@ -78,7 +69,6 @@ func (s *session) findStart(ctx context.Context, partition, end int64) (start, e
 	if err != nil {
 		return start{}, err
 	}
-	found = s.startFrom(d, partition) // The Reader of an ancestor may have marked the consumer.
 	if s.positions.Load != nil {
 		found.position, err = s.startPosition(ctx, d, partition, end)
 	}
@@ -87,18 +77,11 @@ func (s *session) findStart(ctx context.Context, partition, end int64) (start, e
 
 // startFrom returns a start without its position.
 func (r *Reader) startFrom(d *topicapi.Description, partition int64) start {
-	consumer := r.consumer
-	if began := topicapi.ReaderBegan(d.Topic, consumer.Name); began.After(consumer.Added) {
-		consumer.Added = began
-	}
-	readFrom := topicapi.ReadFrom(topicapi.ConsumerOf(d.Topic, consumer.Name))
+	readFrom := topicapi.ReadFrom(topicapi.ConsumerOf(d.Topic, r.consumer.Name))
 	if readFrom.Unix() == r.startAt.Unix() { // The consumer stores only seconds.
 		readFrom = r.startAt
 	}
-	return start{
-		ancestors: d.Ancestors(partition), consumer: consumer, readFrom: readFrom.UnixMilli(),
-		keptUnread: topicapi.KeptUnread(d.Topic, consumer.Name),
-	}
+	return start{ancestors: d.Ancestors(partition), readFrom: readFrom.UnixMilli()}
 }
 
 // await returns the first new description that satisfies a condition.

@@ -29,7 +29,6 @@ type Reader struct {
 	log       *slog.Logger
 
 	addedConsumer bool
-	missedBefore  watermark // the Reader may have missed the messages that were written earlier
 
 	inbox    *inbox
 	counters readerCounters
@@ -52,7 +51,7 @@ func OpenReader(ctx context.Context, opts ReaderOptions) (*Reader, error) {
 	}
 	topic := absolute(opts.Driver, opts.Topic)
 	r := &Reader{
-		consumer:  Consumer{Driver: opts.Driver, Name: opts.Consumer, Added: opts.Added},
+		consumer:  Consumer{Driver: opts.Driver, Name: opts.Consumer},
 		topics:    topicapi.Borrow(opts.Driver).Topics(),
 		topic:     topic,
 		positions: opts.Positions,
@@ -69,7 +68,7 @@ func OpenReader(ctx context.Context, opts ReaderOptions) (*Reader, error) {
 
 func (r *Reader) open(ctx context.Context, opts *ReaderOptions) error {
 	setup := consumerSetup{opts: opts, topic: r.topic}
-	if _, err := setup.run(ctx); err != nil {
+	if err := setup.run(ctx); err != nil {
 		return err
 	}
 	r.addedConsumer = setup.added

@@ -43,11 +43,6 @@ type ReaderOptions struct {
 	// possible, and never shortens a period.
 	KeepUnread time.Duration
 
-	// Added is [Consumer].Added. The Reader does not deliver the copies that have Received.MaySkip. AddConsumer records
-	// that time in the consumer, so only a Reader without it needs Added. If both are known, the later time counts.
-	// The Reader still delivers a copy whose original may have expired unread, or was passed by a seek or a position.
-	Added time.Time
-
 	// BufferBytes is the memory for the messages that are read ahead. A message counts with its compressed size, its
 	// metadata and about 130 more bytes. The default is 32 MiB.
 	//

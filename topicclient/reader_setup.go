@@ -23,35 +23,30 @@ type consumerSetup struct {
 	topic string // absolute
 	// triedAvailability means that the server has accepted an availability period. If the topic shows none, it was ignored.
 	triedAvailability bool
-	// mark has the attributes of a new consumer.
-	mark map[string]string
 	// added means that this setup has added the consumer.
 	added bool
 }
 
-// run returns the topic, once it has the consumer and keeps its messages for long enough. Other Readers and gateways may
+// run returns once the topic has the consumer and keeps its messages for long enough. Other Readers and gateways may
 // alter the topic at the same time, so each step is planned from a new description.
-func (s *consumerSetup) run(ctx context.Context) (*Ydb_Topic.DescribeTopicResult, error) {
+func (s *consumerSetup) run(ctx context.Context) error {
 	topics := topicapi.Borrow(s.opts.Driver).Topics()
 	var previous *Ydb_Topic.AlterTopicRequest
 	var alterErr error
 	for attempt := 0; ; attempt++ {
 		described, err := topicapi.DescribeSettings(ctx, topics, s.topic)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		change, err := s.nextChange(ctx, described)
-		if err != nil {
-			return nil, err
-		}
-		if change == nil {
-			return s.markBegin(ctx, described), nil
+		change, err := s.nextChange(described)
+		if err != nil || change == nil {
+			return err
 		}
 
 		lostRace := topicapi.Conflict(alterErr) || topicapi.Retryable(alterErr)
 		refused := alterErr != nil && !lostRace && proto.Equal(change, previous)
 		if refused || attempt > alterRetries {
-			return nil, s.explain(change, alterErr)
+			return s.explain(change, alterErr)
 		}
 
 		previous = change
@@ -66,7 +61,7 @@ func (s *consumerSetup) run(ctx context.Context) (*Ydb_Topic.DescribeTopicResult
 }
 
 // nextChange returns the request that the topic needs next, or nil.
-func (s *consumerSetup) nextChange(ctx context.Context, topic *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
+func (s *consumerSetup) nextChange(topic *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
 	name, keep := s.opts.Consumer, s.opts.KeepUnread
 	period := durationpb.New(keep)
 	if period.GetNanos() > 0 { // YDB drops the fraction of a second.
@@ -83,7 +78,7 @@ func (s *consumerSetup) nextChange(ctx context.Context, topic *Ydb_Topic.Describ
 		return nil, fmt.Errorf("the topic has no consumer %q; add it, or set ReaderOptions.AddConsumer", name)
 	case consumer == nil:
 		added := &Ydb_Topic.Consumer{
-			Name: name, AvailabilityPeriod: period, Attributes: s.newMark(ctx), ReadFrom: &timestamppb.Timestamp{Seconds: s.opts.StartAt.Unix()},
+			Name: name, AvailabilityPeriod: period, Attributes: topicapi.ReaderMark(), ReadFrom: &timestamppb.Timestamp{Seconds: s.opts.StartAt.Unix()},
 		}
 		if topicapi.ReadFrom(added).IsZero() { // StartAt is not set, or so early that it would count as a mark.
 			added.ReadFrom = nil
@@ -103,47 +98,6 @@ func (s *consumerSetup) nextChange(ctx context.Context, topic *Ydb_Topic.Describ
 		change.SetRetentionPeriod = period
 	}
 	return change, nil
-}
-
-// newMark returns the attributes that record when a new consumer begins. They are nil if a partition does not respond.
-func (s *consumerSetup) newMark(ctx context.Context) map[string]string {
-	if s.mark != nil {
-		return s.mark // A repeated request must be equal, so that run recognizes a refusal.
-	}
-	ctx, cancel := context.WithTimeout(ctx, topicapi.ResponseTimeout)
-	defer cancel()
-	if d, err := s.describeWrites(ctx); err == nil {
-		s.mark = topicapi.ReaderMark(d)
-	}
-	return s.mark
-}
-
-// markBegin records that a consumer which was added without a mark gets every message from now on, and returns the topic.
-// A failure costs only duplicates, and the next Reader tries again.
-func (s *consumerSetup) markBegin(ctx context.Context, topic *Ydb_Topic.DescribeTopicResult) *Ydb_Topic.DescribeTopicResult {
-	name := s.opts.Consumer
-	hasReadFrom := topicapi.ConsumerOf(topic, name).GetReadFrom().GetSeconds() != 0
-	knowsBegin := !s.opts.Added.IsZero() || !topicapi.ReaderBegan(topic, name).IsZero()
-	if !s.opts.AddConsumer || hasReadFrom || knowsBegin {
-		return topic
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, topicapi.ResponseTimeout)
-	defer cancel()
-	d, err := s.describeWrites(ctx)
-	if err != nil {
-		return topic
-	}
-	change := &Ydb_Topic.AlterTopicRequest{Path: s.topic, AlterConsumers: []*Ydb_Topic.AlterConsumer{topicapi.MarkReaderBegin(d, name)}}
-	marked, err := topicapi.AlterTopic(ctx, topicapi.Borrow(s.opts.Driver).Topics(), change)
-	if err != nil {
-		return topic
-	}
-	return marked
-}
-
-func (s *consumerSetup) describeWrites(ctx context.Context) (*topicapi.Description, error) {
-	return topicapi.Describe(ctx, topicapi.Borrow(s.opts.Driver).Topics(), topicapi.DescribeRequest{Path: s.topic, Stats: true})
 }
 
 // explain returns the error for a change that has failed. cause is nil if others have undone it again and again.

@@ -42,6 +42,6 @@ compare() {
 
 compare publisher '^- '
 compare worker '^- '
-compare topicclient '^- '
+compare topicclient '^- ' '^- (ReaderOptions\.Added|Consumer\.Added|Received\.MaySkip): removed$'
 compare codec "^- [(*]*($shown)[).:]"
 exit $status

@@ -67,12 +67,7 @@ func printMessages(ctx context.Context, reader *topicclient.Reader, count int) e
 			return err
 		}
 
-		// A program that has recorded when its consumer was added can set ReaderOptions.Added, and test m.MaySkip instead.
-		note := ""
-		if m.CopyForOther {
-			note = " (copy for another consumer)"
-		}
-		fmt.Printf("%s %v %s%s\n", m.GroupID, m.Attributes, m.Body, note)
+		fmt.Printf("%s %v %s\n", m.GroupID, m.Attributes, m.Body)
 
 		printed++
 		if printed == count {

@@ -51,7 +51,7 @@ func saveEvents(ctx context.Context, db *ydb.Driver) error {
 func save(batch []topicclient.Received) error {
 	var rows []byte
 	for _, m := range batch {
-		rows = fmt.Appendf(rows, "%s %s copy=%t\n", m.Attributes["tenant"], m.Body, m.CopyForOther)
+		rows = fmt.Appendf(rows, "%s %s\n", m.Attributes["tenant"], m.Body)
 	}
 	_, err := os.Stdout.Write(rows)
 	return err

@@ -36,8 +36,6 @@ type TopicConsumer struct {
 	Kind ConsumerKind
 	// Described is YDB's description of the consumer, with which Catalog.IsReader tells a reader's from a queue's.
 	Described *Ydb_Topic.Consumer
-	// ReaderBegan is the result of ydb.ReaderBegan.
-	ReaderBegan time.Time
 	// Queue is the name that the consumer has or would have as a queue. It is empty for an SNSConsumer.
 	Queue string
 	// SNSTopic is the name of the SNS topic of an SNSConsumer, if the catalog knows it.
@@ -82,7 +80,6 @@ func (b *Broker) classifyConsumers(q *catalog.Queue, topic *Ydb_Topic.DescribeTo
 
 		c := b.classifyConsumer(path, name, entries[name])
 		c.Described = described
-		c.ReaderBegan = ydb.ReaderBegan(topic, name)
 		c.Important = described.GetImportant()
 		c.Kept = ydb.KeptUnread(topic, name)
 		c.StorageLimit = topic.GetRetentionStorageMb() << 20

@@ -63,36 +63,19 @@ func (r *Readers) DescribeStopped(ctx context.Context, reader string) (*ydb.Desc
 
 // Move commits a reader to new offsets. d is a result of DescribeStopped, and from has the reader's next messages.
 //
-// A reader must get the redriven copies of the messages that it misses, so its consumer is marked before it passes any.
+// A start time that would hide messages at the new offsets is removed last, so that an interrupted move reveals no others.
 func (r *Readers) Move(ctx context.Context, reader string, d *ydb.Description, from, to Offsets) error {
-	earlier := Offsets{}
-	skips := false
-	for id := range from {
-		earlier[id] = min(from[id], to[id])
-		skips = skips || to[id] > from[id]
-	}
+	m := move{readers: r, reader: reader, d: d, to: to}
+	err := m.run(ctx)
 
-	m := move{readers: r, reader: reader, d: d}
-	var err error
-	hasReadFrom := !d.ReadFrom.IsZero()
-	if hasReadFrom { // The mark replaces read_from, so the offsets must first hide the messages that it hides.
-		err = m.run(ctx, earlier)
-	}
-	if err == nil && (skips || hasReadFrom) {
-		err = r.markBegin(ctx, reader, d)
-	}
-	if err == nil {
-		err = m.run(ctx, to)
+	goesBack := slices.ContainsFunc(d.Partitions, func(p ydb.Partition) bool { return to[p.ID] < from[p.ID] })
+	if err == nil && !d.ReadFrom.IsZero() && (goesBack || d.ReadFrom.After(r.catalog.ServerTime())) {
+		change := &Ydb_Topic.AlterTopicRequest{Path: r.Queue.Topic, AlterConsumers: []*Ydb_Topic.AlterConsumer{ydb.ClearReadFrom(reader)}}
+		_, err = r.catalog.server.Alter(ctx, change)
 	}
 	if err != nil && m.began {
 		return fmt.Errorf("%w: %w", ErrPartlyMoved, err)
 	}
-	return err
-}
-
-func (r *Readers) markBegin(ctx context.Context, reader string, d *ydb.Description) error {
-	mark := ydb.MarkReaderBegin(d, reader)
-	_, err := r.catalog.server.Alter(ctx, &Ydb_Topic.AlterTopicRequest{Path: r.Queue.Topic, AlterConsumers: []*Ydb_Topic.AlterConsumer{mark}})
 	return err
 }
 
@@ -105,8 +88,7 @@ type move struct {
 	began   bool // an offset may have changed
 }
 
-func (m *move) run(ctx context.Context, to Offsets) error {
-	m.to = to
+func (m *move) run(ctx context.Context) error {
 	if err := m.commit(ctx, m.partitions(m.leadsChange)); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/ydb"
 )
 
 const (
@@ -25,9 +26,9 @@ const (
 
 // warnOfOthers lists, as warnings, the other consumers of a queue's topic that would get messages redriven or replayed to it.
 //
-// Other queues and the readers of package topicclient skip such a copy only if they existed when its original was written
-// to the topic. The timestamp is therefore the send time of the oldest original, in Unix milliseconds, or 0 if the
-// originals were never in this queue. Pass mixed=true if some messages may come from other queues.
+// The readers of package topicclient always skip such a copy. Other queues skip it only if they existed when its original
+// was written to the topic. The timestamp is therefore the send time of the oldest original, in Unix milliseconds, or 0 if
+// the originals were never in this queue. Pass mixed=true if some messages may come from other queues.
 func (o *Overview) warnOfOthers(ctx context.Context, to *catalog.Queue, sent int64, mixed bool) []string {
 	consumers, err := o.readersOf(ctx, to)
 	if err != nil {
@@ -38,18 +39,14 @@ func (o *Overview) warnOfOthers(ctx context.Context, to *catalog.Queue, sent int
 	reachesAll := sent == 0 || o.broker.CopiesToAllQueues
 	var always, younger, skipping []string
 	for _, c := range consumers {
-		began := c.ReaderBegan
-		if c.Entry != nil {
-			began = time.Unix(c.Entry.Created, 0)
-		}
 		switch {
 		case c.Name == to.Consumer:
 			continue
-		case began.IsZero() || reachesAll:
+		case reachesAll || (c.Entry == nil && !ydb.AddedByReader(c.Described)):
 			always = append(always, consumerPhrase(&c))
 			continue
-		case !recipient.MaySkip(c.Name, began.Unix()):
-			created := began.UTC().Format(time.RFC3339)
+		case c.Entry != nil && !recipient.MaySkip(c.Name, c.Entry.Created):
+			created := time.Unix(c.Entry.Created, 0).UTC().Format(time.RFC3339)
 			younger = append(younger, fmt.Sprintf("%s (created %s)", consumerPhrase(&c), created))
 		}
 		skipping = append(skipping, consumerPhrase(&c))
@@ -90,7 +87,7 @@ func (o *Overview) readersOf(ctx context.Context, q *catalog.Queue) ([]broker.To
 		checks.Go(func() error {
 			isReader, err := o.broker.Catalog.IsReader(ctx, q.Topic, c.Described)
 			if isReader || err != nil {
-				consumers[i] = broker.TopicConsumer{Name: c.Name, Kind: broker.OtherConsumer, ReaderBegan: c.ReaderBegan}
+				consumers[i] = broker.TopicConsumer{Name: c.Name, Kind: broker.OtherConsumer, Described: c.Described}
 			}
 			return ctx.Err()
 		})

@@ -3,7 +3,6 @@ package ydb
 import (
 	"math"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -31,18 +30,16 @@ func ConsumerOf(topic *Ydb_Topic.DescribeTopicResult, name string) *Ydb_Topic.Co
 	return nil
 }
 
-// A Topic API reader cannot see the catalog, so the consumer itself says whether it is a queue's, and since when a reader
-// gets every message. YDB has no field for that. It keeps two values that can serve, and gateway/catalog/FORMAT.md lists
-// their uses:
+// A Topic API reader cannot see the catalog, so the consumer itself says whether it is a queue's or a reader's. YDB has no
+// field for that. It keeps two values that can serve, and gateway/catalog/FORMAT.md lists their uses:
 //
 //   - The attribute _version is any 32-bit number. It suits only a new consumer, because a change resets the offsets.
 //   - The setting read_from can change at any time. It skips nothing if it is older than YDB.
 const (
 	versionAttribute = "_version"
 	gatewayVersion   = "1397838663" // "SQSG"
+	readerVersion    = "1397838674" // "SQSR"
 
-	// readerReadFrom, plus the topic's age at which a reader began, is that reader's read_from. It lies in 1973.
-	readerReadFrom = 100_000_000
 	// queueReadFrom is the read_from of a queue's consumer that has no version. It lies in 1992. A later one is no mark.
 	queueReadFrom = 700_000_000
 )
@@ -60,7 +57,7 @@ func MarkQueue(consumer string) *Ydb_Topic.AlterConsumer {
 	return &Ydb_Topic.AlterConsumer{Name: consumer, SetReadFrom: &timestamppb.Timestamp{Seconds: queueReadFrom}}
 }
 
-// UnmarkQueue returns the change that undoes [MarkQueue]. The earlier read_from is lost, so a reader then gets every copy.
+// UnmarkQueue returns the change that undoes [MarkQueue].
 func UnmarkQueue(consumer string) *Ydb_Topic.AlterConsumer {
 	return &Ydb_Topic.AlterConsumer{Name: consumer, SetReadFrom: &timestamppb.Timestamp{Seconds: queueReadFrom - 1}}
 }
@@ -84,58 +81,17 @@ func ReadFrom(c *Ydb_Topic.Consumer) time.Time {
 	return c.GetReadFrom().AsTime()
 }
 
-// ReaderMark returns the attributes of a consumer that is about to be added to the topic d for a reader. They record that
-// the reader gets every message that is written after d. d must have statistics.
-func ReaderMark(d *Description) map[string]string {
-	return map[string]string{versionAttribute: strconv.FormatInt(SecondAfterWrites(d), 10)}
+// ReaderMark returns the attributes of a consumer that package topicclient adds.
+func ReaderMark() map[string]string { return map[string]string{versionAttribute: readerVersion} }
+
+// AddedByReader reports whether c has a reader's mark, and no mark of a queue. c may be nil.
+func AddedByReader(c *Ydb_Topic.Consumer) bool {
+	return !IsQueueConsumer(c) && (c.GetAttributes()[versionAttribute] == readerVersion || hasTimedMark(c))
 }
 
-// MarkReaderBegin returns the change which records that the reader of an existing consumer may miss the messages that d
-// describes, but gets all later ones. It replaces the consumer's read_from. d must have statistics.
-func MarkReaderBegin(d *Description, consumer string) *Ydb_Topic.AlterConsumer {
-	created, _ := CreationTime(TopicID(d.Topic.GetSelf()))
-	mark := min(readerReadFrom+SecondAfterWrites(d)-created.Unix(), queueReadFrom-1)
-	return &Ydb_Topic.AlterConsumer{Name: consumer, SetReadFrom: &timestamppb.Timestamp{Seconds: mark}}
-}
-
-// SecondAfterWrites returns a time on the server's clock, in Unix seconds, that is later than the write times of all
-// messages that the topic d has ever had. For a topic without any, it is the second of its creation.
-func SecondAfterWrites(d *Description) int64 {
-	created, _ := CreationTime(TopicID(d.Topic.GetSelf()))
-	second := created.Unix()
-	for _, p := range d.Partitions {
-		switch {
-		case p.End == 0:
-		case p.LastWrite.IsZero():
-			return math.MaxUint32
-		default:
-			second = max(second, p.LastWrite.Unix()+1)
-		}
-	}
-	return second
-}
-
-// ReaderBegan returns the write time from which the reader of a consumer gets every message of the topic t. It is zero if
-// the consumer's marks do not tell.
-func ReaderBegan(t *Ydb_Topic.DescribeTopicResult, consumer string) time.Time {
-	c := ConsumerOf(t, consumer)
-	created, known := CreationTime(TopicID(t.GetSelf()))
-	if !known || IsQueueConsumer(c) {
-		return time.Time{}
-	}
-
-	added, _ := strconv.ParseInt(c.GetAttributes()[versionAttribute], 10, 64) // Anything but a time counts as no mark.
-	readFrom := c.GetReadFrom().GetSeconds()
-	var began int64
-	switch {
-	case readFrom >= readerReadFrom && readFrom < queueReadFrom:
-		began = max(added, created.Unix()+readFrom-readerReadFrom)
-	case added < created.Unix():
-		return time.Time{}
-	default:
-		began = max(added, readFrom+1) // A reader's start time can have a fraction of a second, which read_from lacks.
-	}
-	return time.UnixMilli(max(1000*began, created.UnixMilli())) // An earlier topic at this path may have had the message.
+// ClearReadFrom returns the change that removes a consumer's start time.
+func ClearReadFrom(consumer string) *Ydb_Topic.AlterConsumer {
+	return &Ydb_Topic.AlterConsumer{Name: consumer, SetReadFrom: &timestamppb.Timestamp{}}
 }
 
 // KeptUnread returns how long the topic is certain to keep the messages that a consumer has not committed.

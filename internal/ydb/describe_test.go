@@ -2,7 +2,6 @@ package ydb_test
 
 import (
 	"errors"
-	"math"
 	"slices"
 	"sync"
 	"testing"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Operations"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -258,45 +256,36 @@ func TestRetainedNeverGuesses(t *testing.T) {
 	}
 }
 
-func TestReaderBegan(t *testing.T) {
-	const created, version = 1_800_000_000, "1800000100"
-	describe := func(c *Ydb_Topic.Consumer, partitions ...ydb.Partition) *ydb.Description {
-		self := &Ydb_Scheme.Entry{CreatedAt: &Ydb.VirtualTimestamp{PlanStep: 1000*created + 500, TxId: 1}}
-		return &ydb.Description{Topic: &Ydb_Topic.DescribeTopicResult{Self: self, Consumers: []*Ydb_Topic.Consumer{c}}, Partitions: partitions}
-	}
-	at := func(seconds int64) time.Time { return time.Unix(created+seconds, 0) }
-	written := ydb.Partition{End: 1, LastWrite: at(200).Add(time.Millisecond)}
-	restarted := ydb.Partition{LastWrite: at(300)} // It has never had a message.
-	added := func(partitions ...ydb.Partition) string {
-		return ydb.ReaderMark(describe(nil, partitions...))["_version"]
-	}
-	moved := func(partitions ...ydb.Partition) int64 {
-		return ydb.MarkReaderBegin(describe(nil, partitions...), "c").GetSetReadFrom().GetSeconds()
-	}
-
+func TestMarksOfReaders(t *testing.T) {
+	const startTime = 1_800_000_000
+	current := ydb.ReaderMark()["_version"]
+	queue := ydb.MarkQueue("c").GetSetReadFrom().GetSeconds()
 	for name, c := range map[string]struct {
 		version  string
 		readFrom int64
-		want     time.Time
+		want     bool
 	}{
-		"added to an empty topic":      {version: added(restarted), want: at(0).Add(500 * time.Millisecond)},
-		"added after a write":          {version: added(written, restarted), want: at(201)},
-		"added after an unknown write": {version: added(written, ydb.Partition{End: 1}), want: time.Unix(math.MaxUint32, 0)},
-		"marked on an empty topic":     {readFrom: moved(restarted), want: at(0).Add(500 * time.Millisecond)},
-		"moved":                        {version: version, readFrom: moved(written), want: at(201)},
-		"moved after an unknown write": {readFrom: moved(ydb.Partition{End: 1}), want: at(599_999_999)},
-		"started later":                {version: version, readFrom: created + 150, want: at(151)},
-		"started earlier":              {version: version, readFrom: created - 150, want: at(100)},
-		"without marks":                {},
-		"only a start time":            {readFrom: created + 150},
-		"another application's values": {version: "7", readFrom: 1},
-		"made a queue":                 {version: version, readFrom: ydb.MarkQueue("c").GetSetReadFrom().GetSeconds()},
+		"added":                          {version: current, want: true},
+		"added with a start time":        {version: current, readFrom: startTime, want: true},
+		"added by 0.22":                  {version: "1800000100", want: true},
+		"added by 0.22, with no time":    {version: "4294967295", want: true},
+		"opened by 0.22, on a new topic": {readFrom: 100_000_000, want: true},
+		"opened by 0.22, on an old one":  {readFrom: 699_999_998, want: true},
+		"without marks":                  {},
+		"only a start time":              {readFrom: startTime},
+		"another application's values":   {version: "7", readFrom: 1},
+		"added by a gateway":             {version: ydb.GatewayMark()["_version"]},
+		"made a queue":                   {version: current, readFrom: queue},
+		"a queue no more":                {readFrom: queue - 1},
 	} {
-		d := describe(&Ydb_Topic.Consumer{
+		consumer := &Ydb_Topic.Consumer{
 			Name: "c", Attributes: map[string]string{"_version": c.version}, ReadFrom: &timestamppb.Timestamp{Seconds: c.readFrom},
-		})
-		if got := ydb.ReaderBegan(d.Topic, "c"); !got.Equal(c.want) {
-			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+		if got := ydb.AddedByReader(consumer); got != c.want {
+			t.Errorf("%s: AddedByReader is %t, want %t", name, got, c.want)
+		}
+		if got := ydb.ReadFrom(consumer); got.IsZero() == (c.readFrom == startTime) {
+			t.Errorf("%s: the start time is %v, but only one of %d s may count", name, got, startTime)
 		}
 	}
 }

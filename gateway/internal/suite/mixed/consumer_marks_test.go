@@ -7,11 +7,9 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway/admin"
@@ -19,9 +17,7 @@ import (
 	"sqsgate/gateway/operator"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
-	"sqsgate/internal/ydb"
 	"sqsgate/topicclient"
-	"sqsgate/topicd"
 )
 
 const lookedUpLedger = libraryQueue + "@ledger"
@@ -63,200 +59,6 @@ func (l library) addLedgerInYDB() {
 func (l library) sendInOrder(bodies ...string) {
 	for _, body := range bodies {
 		l.Call("SendMessage", object{"QueueUrl": l.url, "MessageBody": body, "MessageGroupId": "g"})
-	}
-}
-
-func TestReaderGetsOnlyTheCopiesWhoseOriginalsItMayHaveMissed(t *testing.T) {
-	t.Parallel()
-	adding := topicclient.ReaderOptions{AddConsumer: true}
-	for name, c := range map[string]struct {
-		// first runs before the message "early" is sent, and second before "late".
-		first, second func(t *testing.T, l library)
-		want          []string
-	}{
-		"added first": {
-			first: func(t *testing.T, l library) { l.wantLedger(t, adding) },
-			want:  []string{"early", "late"},
-		},
-		"added between": {
-			second: func(t *testing.T, l library) { l.wantLedger(t, adding, "early") },
-			want:   []string{"late", "early"},
-		},
-		"added in YDB, and opened between": {
-			first:  func(_ *testing.T, l library) { l.addLedgerInYDB() },
-			second: func(t *testing.T, l library) { l.wantLedger(t, adding, "early") },
-			want:   []string{"late", "early"},
-		},
-		"added in YDB": {
-			first: func(_ *testing.T, l library) { l.addLedgerInYDB() },
-			want:  []string{"early", "late", "early", "late"},
-		},
-		"started between": {
-			second: func(t *testing.T, l library) {
-				l.wantLedger(t, topicclient.ReaderOptions{AddConsumer: true, StartAt: time.Now()})
-			},
-			want: []string{"late", "early"},
-		},
-		"moved between": {
-			first: func(t *testing.T, l library) { l.wantLedger(t, adding) },
-			second: func(t *testing.T, l library) {
-				d, err := ydb.Describe(t.Context(), l.Conn.Topics(), ydb.DescribeRequest{Path: libraryTopic, Stats: true})
-				testcheck.Must(t, err)
-				l.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: libraryTopic, AlterConsumers: []*Ydb_Topic.AlterConsumer{ydb.MarkReaderBegin(d, "ledger")}})
-			},
-			want: []string{"early", "late", "early"},
-		},
-	} {
-		for _, profile := range []topicd.Profile{topicd.Profile244, topicd.ProfileMain} {
-			t.Run(fmt.Sprint(name, "/", profile), func(t *testing.T) {
-				runLibrary(t, teststack.Options{Profile: profile}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
-					l.RunTasks()
-					since := time.Now().UTC().Format(time.RFC3339)
-					if c.first != nil {
-						c.first(t, l)
-					}
-					l.sendInOrder("early")
-					testcheck.Sleep(time.Minute)
-					if c.second != nil {
-						c.second(t, l)
-					}
-					l.sendInOrder("late")
-					l.WantDrained(libraryQueue, "early", "late")
-
-					testcheck.Sleep(time.Second)
-					warnings := l.PreviewReplay(libraryQueue, "since="+since).Warnings
-					getsCopies := slices.Index(c.want, "late") < len(c.want)-1
-					if strings.Contains(fmt.Sprint(warnings), "ledger") != getsCopies {
-						t.Errorf("the preview has the warnings %q", warnings)
-					}
-					l.AdminCall(http.MethodPost, libraryQueue+"/replays?all=true", new(admin.Replay))
-					l.AwaitReplay(libraryQueue)
-					l.wantLedger(t, topicclient.ReaderOptions{}, c.want...)
-					l.WantDrained(libraryQueue, "early", "late")
-				})
-			})
-		}
-	}
-}
-
-// replayAll appends a copy of each message, for the queue.
-func (l library) replayAll(bodies ...string) {
-	l.WantDrained(libraryQueue, bodies...)
-	testcheck.Sleep(time.Second)
-	l.AdminCall(http.MethodPost, libraryQueue+"/replays?all=true", new(admin.Replay))
-	l.AwaitReplay(libraryQueue)
-}
-
-const skipFirst = libraryQueue + "/readers/skip?reader=ledger&partition=0&offset=0"
-
-func TestReaderWithAddedGetsTheCopyOfAMessageThatItWasMovedPast(t *testing.T) {
-	t.Parallel()
-	for _, move := range []string{skipFirst, libraryQueue + "/readers/seek?reader=ledger&to=end"} {
-		runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
-			l.RunTasks()
-			l.addLedgerInYDB()
-			opts := topicclient.ReaderOptions{AddConsumer: true, Added: time.Now()}
-			l.wantLedger(t, opts)
-			l.sendInOrder("missed")
-			l.AdminCall(http.MethodPost, move, new(admin.ReaderResult))
-			l.replayAll("missed")
-			l.wantLedger(t, opts, "missed")
-		})
-	}
-}
-
-func TestInterruptedSkipOfAReaderWithAStartTimeCanBeRepeated(t *testing.T) {
-	t.Parallel()
-	runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
-		l.RunTasks()
-		l.sendInOrder("early")
-		testcheck.Sleep(time.Minute)
-		l.wantLedger(t, topicclient.ReaderOptions{AddConsumer: true, StartAt: time.Now()})
-		l.sendInOrder("missed")
-
-		skip := libraryQueue + "/readers/skip?reader=ledger&partition=0&offset=1"
-		allow := l.server.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
-			if _, alters := p.Message.(*Ydb_Topic.AlterTopicRequest); alters {
-				f.Status = Ydb.StatusIds_UNAUTHORIZED
-			}
-			return f
-		})
-		if w := l.AdminDo(admin.Options{}, http.MethodPost, skip); w.Code == http.StatusOK {
-			t.Fatal("the skip has succeeded without its mark")
-		}
-		allow()
-
-		l.AdminCall(http.MethodPost, skip, new(admin.ReaderResult))
-		l.replayAll("early", "missed")
-		l.wantLedger(t, topicclient.ReaderOptions{}, "early", "missed")
-	})
-}
-
-// deadLetter moves the queue's only message to a dead-letter queue, and returns the function that redrives it.
-func (l library) deadLetter() (redrive func()) {
-	l.CreateQueue("dead.fifo", object{"FifoQueue": "true"})
-	setOne(l.Stack, libraryQueue, "RedrivePolicy", teststack.RedrivePolicy("dead.fifo", 1))
-	for range 2 {
-		l.Receive(libraryQueue, object{"VisibilityTimeout": 0})
-		testcheck.Sleep(time.Second)
-	}
-	return func() {
-		l.WantEdit("dead.fifo", "redrive?all=true", admin.EditResult{Matched: 1, Changed: 1})
-		testcheck.Sleep(time.Second)
-	}
-}
-
-// runMissedOriginal calls test when the reader "ledger" has not read the message "event", which is a dead letter.
-func runMissedOriginal(t *testing.T, keep time.Duration, test func(t *testing.T, l library, redrive func())) {
-	t.Helper()
-	runLibrary(t, teststack.Options{}, topicclient.Zstd, object{"YdbTopicRetentionSeconds": "60"}, func(t *testing.T, l library) {
-		l.wantLedger(t, topicclient.ReaderOptions{AddConsumer: true, KeepUnread: keep})
-		l.sendInOrder("event")
-		test(t, l, l.deadLetter())
-	})
-}
-
-func TestReaderGetsTheCopyOfAnExpiredMessage(t *testing.T) {
-	t.Parallel()
-	runMissedOriginal(t, time.Hour, func(t *testing.T, l library, redrive func()) {
-		testcheck.Must(t, l.server.Control.Expire(libraryTopic))
-		l.sendInOrder("later")
-		l.wantLedger(t, topicclient.ReaderOptions{}, "later")
-
-		// The offsets no longer show the gap, so this reader depends on the mark.
-		redrive()
-		l.wantLedger(t, topicclient.ReaderOptions{}, "event")
-	})
-}
-
-func TestReaderGetsTheCopyOfAMessageThatMayHaveExpired(t *testing.T) {
-	t.Parallel()
-	runMissedOriginal(t, 2*time.Minute, func(t *testing.T, l library, redrive func()) {
-		testcheck.Sleep(3 * time.Minute)
-
-		// A running reader commits like this when messages expire before it fetches them.
-		testcheck.Must(t, l.db.Topic().CommitOffset(t.Context(), libraryQueue, 0, "ledger", 1))
-		redrive()
-		l.wantLedger(t, topicclient.ReaderOptions{}, "event")
-	})
-}
-
-func TestReaderGetsTheCopyOfAMessageThatItsPositionHasPassed(t *testing.T) {
-	t.Parallel()
-	for _, firstRaisedLoad := range []int64{1, 2} { // at the assignment, and before the batch
-		runMissedOriginal(t, time.Hour, func(t *testing.T, l library, redrive func()) {
-			redrive()
-			var loads atomic.Int64
-			l.wantLedger(t, topicclient.ReaderOptions{Positions: topicclient.Positions{
-				Load: func(context.Context, int64) (int64, error) {
-					if loads.Add(1) < firstRaisedLoad {
-						return 0, nil
-					}
-					return 1, nil
-				},
-				Store: func(context.Context, int64, int64) error { return nil },
-			}}, "event")
-		})
 	}
 }
 

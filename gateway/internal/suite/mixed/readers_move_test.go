@@ -17,7 +17,6 @@ import (
 	"sqsgate/gateway/admin"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
-	"sqsgate/internal/ydb"
 	"sqsgate/topicclient"
 	"sqsgate/topicd"
 )
@@ -177,23 +176,6 @@ func TestSeekPassesExpiredMessages(t *testing.T) {
 		l.seek("ledger", l.timeOf(7), roundSize, 0)
 		l.seek("ledger", "oldest", 0, roundSize)
 		l.wantRead("ledger", l.fromRound(6))
-	})
-}
-
-// A reader skips the redriven copy of a message that it has been given, which no longer holds for a skipped message.
-func TestSkippedMessagesCountAsNotGiven(t *testing.T) {
-	t.Parallel()
-	runSplitQueue(t, "", func(t *testing.T, l *splitQueue) {
-		began := func() time.Time { return ydb.ReaderBegan(l.a.DescribeYDBTopic(ledgerTopic), "ledger") }
-		l.seek("ledger", "oldest", 0, 0)
-		if got := began(); got.IsZero() || got.After(l.rounds[0]) {
-			t.Errorf("the reader gets all messages from %v on, want %v or earlier", got, l.rounds[0])
-		}
-
-		l.apply("skip?reader=ledger&partition=0&offset=0")
-		if got, written := began(), l.rounds[0].Add(time.Second); !got.After(written) {
-			t.Errorf("the reader gets all messages from %v on, but has skipped one of %v", got, written)
-		}
 	})
 }
 

@@ -141,32 +141,27 @@ func TestLibraryRecognizesACopyForAnotherConsumer(t *testing.T) {
 		jobs, dead := s.CreateWithDeadLetters("", 1)
 		queueConsumer := s.DescribeYDBTopic("/local/jobs").GetConsumers()[0].GetName()
 		addConsumerWithSDK(t, db, jobs, topictypes.Consumer{Name: "analytics"})
-		before := time.Now()
 
 		testcheck.Elapse(time.Minute)
 		s.Send(s.QueueURL(jobs), "fails")
 		testcheck.Elapse(time.Minute)
-		after := time.Now()
 		s.FailAll(jobs)
 		s.StartMove(dead, "", 0)
 		s.WantMove(dead, "COMPLETED 1/1", teststack.SleepSecond)
 
 		for _, c := range []struct {
-			topic, consumer   string
-			added             time.Time
-			forOther, maySkip bool
+			topic, consumer string
+			forOther        bool
 		}{
-			{"jobs", "analytics", before, true, true},
-			{"/local/jobs", "analytics", before, true, true},
-			{"jobs", "analytics", after, true, false},
-			{"jobs", "analytics", time.Time{}, true, false},
-			{"jobs", queueConsumer, before, false, false},
+			{"jobs", "analytics", true},
+			{"/local/jobs", "analytics", true},
+			{"jobs", queueConsumer, false},
 		} {
 			for i, stored := range readStored(t, db, c.topic, 2) {
-				m, err := topicclient.Consumer{Driver: db, Name: c.consumer, Added: c.added}.Decode(stored)
+				m, err := topicclient.Consumer{Driver: db, Name: c.consumer}.Decode(stored)
 				testcheck.Must(t, err)
-				if isCopy := i == 1; m.CopyForOther != (isCopy && c.forOther) || m.MaySkip != (isCopy && c.maySkip) {
-					t.Errorf("%+v: message %d has CopyForOther %t and MaySkip %t", c, i, m.CopyForOther, m.MaySkip)
+				if isCopy := i == 1; m.CopyForOther != (isCopy && c.forOther) {
+					t.Errorf("%+v: message %d has CopyForOther %t", c, i, m.CopyForOther)
 				}
 			}
 		}

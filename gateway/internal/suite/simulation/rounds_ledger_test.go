@@ -155,7 +155,8 @@ func (r *round) noteReplay(q, to *roundQueue, selected func(*debt) bool) {
 
 		rec := record{roundMessage: d.roundMessage, wrapped: d.wrapped, uncounted: true}
 		for _, recipient := range r.queuesOn(to.log) {
-			if recipient != to && recipient.created.Before(d.sent) { // It has had the original.
+			hadOriginal := recipient.created.Before(d.sent)
+			if recipient != to && (hadOriginal || recipient.name == r.reader) {
 				continue
 			}
 			expiring := q.retention > 0 && time.Since(d.sent) > q.retention-roundSlack
