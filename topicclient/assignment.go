@@ -42,10 +42,12 @@ type assignment struct {
 	failures    int // consecutive ones of the handler
 	retryAt     time.Time
 
-	// suspects is the number of messages at the start of queue among which the handler has reported a bad one.
+	// suspects is the number of messages at the start of queue among which one seems to make the handler fail.
 	suspects int
-	// batchLimit limits the messages of a claim while a bad message is sought, and afterwards. It is 0 for no limit.
+	// batchLimit limits the messages of a claim while that one is sought, and after a bad message. It is 0 for no limit.
 	batchLimit int
+	// mayBeOutage means that the handler's last error was not ErrBadMessage.
+	mayBeOutage bool
 	// badOffset is that of the bad message for which the partition waits, if blocked is set.
 	badOffset int64
 	blocked   bool
@@ -117,14 +119,35 @@ func (a *assignment) finish(count int) {
 	// The batches grow only gradually after a bad message, because bad messages often come together.
 	a.suspects = max(0, a.suspects-count)
 	a.batchLimit *= 2
-	if a.suspects > 0 {
+	switch {
+	case a.mayBeOutage: // If it was none, the next batch fails, and the search goes on among the suspects.
+		a.batchLimit = 0
+	case a.suspects > 0:
 		a.divide(a.suspects)
-	} else if a.batchLimit > len(a.queue) {
+	case a.batchLimit > len(a.queue):
 		a.batchLimit = 0
 	}
 }
 
-// divide makes the next batch the first half of the messages among which one is bad.
+// noteFailure records that the handler has returned an ordinary error for the first count messages. A repeated one divides
+// the batch, so that the messages before its cause are committed.
+func (a *assignment) noteFailure(count int) {
+	a.mayBeOutage = true
+	if a.suspects > 0 {
+		a.divide(min(count, a.suspects))
+	} else if a.failures > 0 {
+		a.divide(count)
+	}
+	a.pause()
+}
+
+// noteBadMessage records that the handler has reported a bad message among the first count.
+func (a *assignment) noteBadMessage(count int) {
+	a.mayBeOutage = false
+	a.divide(count)
+}
+
+// divide makes the next batch the first half of the messages among which one fails.
 func (a *assignment) divide(suspects int) {
 	a.suspects = suspects
 	a.batchLimit = max(1, suspects/2)

@@ -117,23 +117,82 @@ func TestPartitionWaitsAtABadMessageThatIsNotSkipped(t *testing.T) {
 	}
 }
 
-func TestOrdinaryErrorNeitherDividesNorSkips(t *testing.T) {
+func TestRepeatedErrorCommitsTheMessagesBeforeItsCause(t *testing.T) {
+	t.Parallel()
+	const count = 100
+	for _, bad := range []int{0, 1, 49, 50, 77, 99} {
+		runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
+			bodies := slices.Repeat([]string{"good"}, count)
+			bodies[bad] = "bad"
+			e.write(0, bodies...)
+			var done tally
+			var mended atomic.Bool
+			logger, log := newLogger()
+			r := e.open(topicclient.ReaderOptions{Logger: logger})
+			e.consume(r, topicclient.ConsumeOptions{
+				Handler: func(_ context.Context, batch []topicclient.Received) error {
+					if !mended.Load() && slices.Contains(bodiesOf(batch), "bad") {
+						return errSinkDown
+					}
+					done.add(batch...)
+					return nil
+				},
+				BadMessage: func(context.Context, topicclient.Received, error) error { return nil },
+			})
+
+			for _, wait := range []time.Duration{15 * time.Second, 10 * time.Minute} {
+				testcheck.Elapse(wait)
+				committed, err := topicapi.Committed(t.Context(), e.Conn.Topics(), eventsTopic, "analytics", 0)
+				testcheck.Must(t, err)
+				if s := r.Stats(); committed != int64(bad) || s.Skipped != 0 || s.Failures > 50 {
+					t.Errorf("after %v, got the commit %d, want %d; the statistics are %+v", wait, committed, bad, s)
+				}
+			}
+			if want := fmt.Sprintf("offset=%d messages=1 ", bad); !log.Has(want) {
+				t.Errorf("the log lacks %q: %s", want, log)
+			}
+
+			mended.Store(true)
+			testcheck.Elapse(time.Minute)
+			done.wantEachOnce(t, count)
+		})
+	}
+}
+
+func TestBatchesAreFullAgainAfterAnOutage(t *testing.T) {
 	t.Parallel()
 	runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
-		e.fill(1, 8, 1)
-		r := e.open(topicclient.ReaderOptions{})
-		e.consume(r, topicclient.ConsumeOptions{
+		var failures atomic.Int64
+		sizes := make(chan int, 100)
+		e.consume(e.open(topicclient.ReaderOptions{}), topicclient.ConsumeOptions{
+			Batch: topicclient.BatchOptions{MaxMessages: 8, MaxWait: time.Second},
 			Handler: func(_ context.Context, batch []topicclient.Received) error {
-				if len(batch) != 8 {
-					t.Errorf("got a batch of %d messages, want 8", len(batch))
+				sizes <- len(batch)
+				if failures.Add(-1) >= 0 {
+					return errSinkDown
 				}
-				return errSinkDown
+				return nil
 			},
-			BadMessage: func(context.Context, topicclient.Received, error) error { return nil },
 		})
-		testcheck.Elapse(10 * time.Minute)
-		if s := r.Stats(); s.Failures < 20 || s.Skipped != 0 || s.Blocked != 0 {
-			t.Errorf("got the statistics %+v", s)
+
+		for _, c := range []struct {
+			failures int64
+			want     []int
+		}{
+			{6, []int{8, 8, 4, 2, 1, 1, 1, 8, 8, 7}},
+			{1, []int{8, 8, 8, 8}},
+			{2, []int{8, 8, 4, 8, 8, 4}},
+		} {
+			failures.Store(c.failures)
+			e.fill(1, 24, 1)
+			testcheck.Elapse(time.Minute)
+			var got []int
+			for len(sizes) > 0 {
+				got = append(got, <-sizes)
+			}
+			if !slices.Equal(got, c.want) {
+				t.Errorf("with %d failures, the batches have %v messages, want %v", c.failures, got, c.want)
+			}
 		}
 	})
 }

@@ -22,8 +22,9 @@ type ConsumeOptions struct {
 	// gets the same messages again, perhaps with later ones, after a pause that grows from 0.1 to 30 seconds. It may keep and
 	// rearrange the batch, but a retry can have the same bodies, so it must not change those. A panic is not recovered.
 	//
-	// After an error that matches [ErrBadMessage], it gets the batch in halves, without a pause, until the bad message is
-	// alone. The messages before that one are committed. No other error divides a batch or skips a message.
+	// Each repeated error halves the batch, so the messages before the one that fails are committed. After a success, the
+	// batch is full again. An error that matches [ErrBadMessage] halves it at once, without a pause, until the bad message is
+	// alone. No other error skips a message.
 	//
 	// Its context ends 30 seconds after that of Consume, or when the Reader has lost the partition. A handover of the
 	// partition waits for the call, so give the handler's own calls a deadline.
@@ -133,7 +134,7 @@ func (r *Reader) handle(ctx context.Context, c claim, opts *ConsumeOptions, stop
 	if result == blocked {
 		message = "the message is bad; its partition waits until it is handled or skipped"
 	}
-	r.warn(message, slog.Int64("partition", c.partition), slog.Int64("offset", b.first.Offset), slog.Any("error", err))
+	r.warn(message, slog.Int64("partition", c.partition), slog.Int64("offset", b.first.Offset), slog.Int("messages", len(b.messages)), slog.Any("error", err))
 }
 
 // call runs the application's functions for a batch. It returns an error if the partition has to wait.

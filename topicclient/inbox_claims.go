@@ -31,7 +31,7 @@ type batchResult int
 
 const (
 	abandoned batchResult = iota // The application gets it again at once.
-	failed                       // The application gets it again after a pause.
+	failed                       // The application gets it, or its first half, again after a pause.
 	divided                      // It has a bad message, so the application gets its first half at once.
 	blocked                      // It is a bad message, which the application gets again after a pause.
 	skipped                      // It is a bad or undecodable message, and is committed.
@@ -81,7 +81,7 @@ func (in *inbox) due(now time.Time, opts BatchOptions, mixed bool) (first *assig
 	var anyDue bool
 	var count, bytes int
 	for _, a := range in.assigned {
-		if len(a.queue) == 0 || in.busy[a.partition] || (a.stopping && !a.held) {
+		if len(a.queue) == 0 || a.lost() || in.busy[a.partition] || (a.stopping && !a.held) {
 			continue
 		}
 		if a.failures > 0 && a.retryAt.After(now) {
@@ -127,14 +127,16 @@ func (in *inbox) settle(b *batch, result batchResult) {
 		delete(in.busy, c.partition)
 		switch {
 		case c.lost():
-		case c.positionFailed, result == failed:
+		case c.positionFailed:
 			c.pause()
+		case result == failed:
+			c.noteFailure(c.used)
 		case result == divided:
-			c.divide(c.used)
+			c.noteBadMessage(c.used)
 		case result == blocked:
 			c.blocked = true
 			c.badOffset = b.first.Offset
-			c.divide(c.used)
+			c.noteBadMessage(c.used)
 			c.pause()
 		case result >= skipped && c.used > 0:
 			c.finish(c.used)
