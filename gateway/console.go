@@ -120,10 +120,7 @@ func (v consoleView) runSQS(c *request.Call, record audit.Event, params map[stri
 	c.Input = in
 	out := new(wire.Encoder)
 	out.Reset(wire.JSON, in.Action, c.Event.RequestID)
-	err = v.checkChangeable(c.HTTP.Context(), record)
-	if err == nil {
-		err = s.routes[in.Action].run(c.HTTP.Context(), c, in, out)
-	}
+	err = s.routes[in.Action].run(c.HTTP.Context(), c, in, out)
 	if err == nil {
 		c.Traffic.Count(s.broker.Traffic)
 		return v.finish(record, c, wire.Fault{}, nil)
@@ -136,19 +133,6 @@ func (v consoleView) runSQS(c *request.Call, record audit.Event, params map[stri
 		return catalog.ErrNotFound
 	}
 	return err
-}
-
-// checkChangeable rejects an SQS action that would load a queue whose consumer may be a reader's. An SQS client may do so.
-func (v consoleView) checkChangeable(ctx context.Context, record audit.Event) error {
-	sends := record.Action == "SendMessage"
-	if !sends && record.Action != "PurgeQueue" && record.Action != "StartMessageMoveTask" {
-		return nil
-	}
-	q, err := v.Catalog.Get(ctx, record.Resource)
-	if err != nil || (sends && !q.FIFO) {
-		return err
-	}
-	return v.Catalog.CheckChangeable(ctx, &q)
 }
 
 // runSNS runs an SNS action for the console, and writes it to the audit log.

@@ -15,8 +15,6 @@ func TestLaggingConsumer(t *testing.T) {
 	s.create("orders", nil)
 	s.create("orders@billing", nil)
 	s.addConsumer("orders", "analytics")
-	s.addConsumer("orders", "shop")
-	s.call("GetQueueUrl", object{"QueueName": "orders@shop"})
 	s.send("orders", "paid", "packed", "shipped")
 
 	b := s.browse()
@@ -26,19 +24,10 @@ func TestLaggingConsumer(t *testing.T) {
 	b.see(row+`[data-label="Used by"]`, "another application")
 	b.see(row+`[data-label="Uncommitted"]`, "3")
 	b.see(row+`[data-label="Kept"]`, "1 h")
-	b.see("#consumers", "only looked up")
 	b.inspect("consumers")
 
 	s.addConsumer("orders", "nightly")
 	b.see("#consumers", "nightly")
-
-	// A change that the gateway would refuse is not offered.
-	b.open(http.StatusOK, "/ui/queues/orders@shop")
-	b.see("#refusal", "sqsgate readers skip")
-	b.await(`!document.querySelector("[data-dialog=purge]")`)
-	b.inspect("readers-consumer")
-	b.open(http.StatusConflict, "/ui/queues/orders@shop/messages/delete?contains=paid")
-	b.see("#failure", "sqsgate readers skip")
 }
 
 // addConsumer adds a consumer with default settings through the Topic API.

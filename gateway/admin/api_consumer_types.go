@@ -8,9 +8,6 @@ type TopicConsumer struct {
 	Kind string `json:"kind"`
 	// UsedBy is the name of the queue or the SNS topic. It is empty if the gateway knows of none.
 	UsedBy string `json:"used_by"`
-	// OnlyLookedUp reports whether the consumer is known to be a discovered, unused queue: the gateway has found it on
-	// the topic, but no SQS client has received from it. Another application may be reading with such a consumer.
-	OnlyLookedUp bool `json:"only_looked_up"`
 	// Uncommitted counts the stored messages that the consumer has not committed. It can be ten seconds old, and is null if unknown.
 	Uncommitted *int64 `json:"uncommitted"`
 	// Removed counts the messages that the topic removed before the consumer committed them. It is 0 if unknown, and
@@ -26,6 +23,6 @@ type TopicConsumer struct {
 	// `kept_seconds` until the partition reaches it.
 	StorageLimitBytes int64 `json:"storage_limit_bytes"`
 	// ExpirySeconds is the `MessageRetentionPeriod` of the consumer's queue, after which a message expires even if the
-	// topic keeps it. It is null if the consumer is not a queue, or if `only_looked_up` is true.
+	// topic keeps it. It is null if the consumer is not a queue.
 	ExpirySeconds *int64 `json:"expiry_seconds"`
 }

@@ -36,7 +36,7 @@ var sections = []section{
 	{"List of queues", "`GET /api/queues` returns it.", reflect.TypeFor[QueueList]()},
 	{"Queue", "`GET /api/queues/NAME` returns it.", reflect.TypeFor[Queue]()},
 	{"Partition", "Only the gateway that owns a partition knows its counts and problems.", reflect.TypeFor[Partition]()},
-	{"Consumer of a topic", "Only the first 20 consumers are described. For the others, `uncommitted` is null and `only_looked_up` is false.", reflect.TypeFor[TopicConsumer]()},
+	{"Consumer of a topic", "Only the first 20 consumers are described. For the others, `uncommitted` is null.", reflect.TypeFor[TopicConsumer]()},
 	{"Page of messages", "`GET /api/queues/NAME/messages` returns it.", reflect.TypeFor[MessageList]()},
 	{"Message", "`sqsgate peek --json` prints one on each line.", reflect.TypeFor[operator.Message]()},
 	{"Page of blocked groups", "`GET /api/queues/NAME/blocked-groups` returns it.", reflect.TypeFor[BlockedGroupList]()},

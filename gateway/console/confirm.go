@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -86,10 +85,6 @@ func (c *Console) confirmView(ctx context.Context, r *http.Request, p *page) err
 		return nil
 	}
 
-	q, _ := c.opts.Catalog.Cached(p.Queue.Name) // The search reports a deleted queue.
-	if err := c.opts.Catalog.CheckChangeable(ctx, &q); errors.Is(err, catalog.ErrReadersConsumer) {
-		return &failure{http.StatusConflict, "The messages cannot be changed", err.Error()}
-	}
 	if p.Params.Has(paramTicked) {
 		rows, err := tickedRows(r)
 		if err != nil {

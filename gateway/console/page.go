@@ -55,8 +55,6 @@ type page struct {
 	ReceiveOnly bool         // Queue accepts no sends
 	Deletes     string       // what DeleteQueue would remove; see deletionOf
 	Readers     topicReaders // of the topic of Queue
-	Doubt       string       // why the consumer may belong to another application
-	Refusal     error        // why the gateway refuses every change that would load Queue
 	BadPolicy   error        // the defect of the queue's or topic's stored Policy
 	Data        any          // specific to each page
 }

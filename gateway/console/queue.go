@@ -66,9 +66,7 @@ func (c *Console) ofQueue(show view) view {
 		p.ReceiveOnly = receiveOnly(&q)
 		p.BadPolicy = policyDefect(api.Service, p.Queue.Attributes[api.AttrPolicy])
 		if !c.opts.ReadOnly && !isLiveUpdate(r) { // Only then does the page have the delete dialog.
-			p.Doubt = c.doubtAbout(ctx, &q)
-			p.Deletes = c.deletionOf(ctx, p.Queue.Name, p.Doubt)
-			p.Refusal = c.refusalOf(ctx, &q, p.Doubt)
+			p.Deletes = c.deletionOf(ctx, &q)
 		}
 		p.Readers = c.readersOf(ctx, r, p)
 		return show(ctx, r, p)
@@ -89,16 +87,15 @@ func (c *Console) describeQueue(ctx context.Context, r *http.Request) (*admin.Qu
 func receiveOnly(q *catalog.Queue) bool { return q.Changefeed || q.ReceiveOnly() }
 
 // deletionOf returns what DeleteQueue would remove with a queue: "topic", "consumer", only the "queue", or "" if that is
-// not known in time. doubt is the result of doubtAbout.
-func (c *Console) deletionOf(ctx context.Context, name, doubt string) string {
-	if doubt == onlyLookedUp {
-		return "queue"
-	}
-
+// not known in time.
+func (c *Console) deletionOf(ctx context.Context, q *catalog.Queue) string {
 	ctx, cancel := context.WithTimeout(ctx, queueCountWait)
 	defer cancel()
 
-	topicStays, err := c.opts.Catalog.OutlivedByTopic(ctx, name)
+	if consumerStays, _ := c.opts.Catalog.OutlivedByConsumer(ctx, q); consumerStays { // The next call has the same error.
+		return "queue"
+	}
+	topicStays, err := c.opts.Catalog.OutlivedByTopic(ctx, q.Name)
 	switch {
 	case err != nil:
 		return ""
@@ -106,42 +103,6 @@ func (c *Console) deletionOf(ctx context.Context, name, doubt string) string {
 		return "consumer"
 	}
 	return "topic"
-}
-
-const onlyLookedUp = "It was only looked up, and no SQS client has received from it."
-
-// doubtAbout returns a sentence that explains why a queue's non-default consumer may belong to another
-// application, or "".
-func (c *Console) doubtAbout(ctx context.Context, q *catalog.Queue) string {
-	if _, consumer := api.SplitName(q.Name); consumer == "" {
-		return ""
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, queueCountWait)
-	defer cancel()
-
-	switch onlyFound, err := c.opts.Catalog.CheckOnlyFound(ctx, q); {
-	case err != nil:
-		return "The gateway could not check whether it was only looked up."
-	case onlyFound:
-		return onlyLookedUp
-	}
-	return ""
-}
-
-// refusalOf returns catalog.ErrReadersConsumer if the consumer of q is known to be a reader's. doubt comes from doubtAbout.
-func (c *Console) refusalOf(ctx context.Context, q *catalog.Queue, doubt string) error {
-	if doubt != onlyLookedUp {
-		return nil
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, queueCountWait)
-	defer cancel()
-
-	if err := c.opts.Catalog.CheckChangeable(ctx, q); errors.Is(err, catalog.ErrReadersConsumer) {
-		return err
-	}
-	return nil
 }
 
 type queueOverview struct {

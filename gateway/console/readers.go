@@ -25,7 +25,7 @@ func (c *Console) readersOf(ctx context.Context, r *http.Request, p *page) (read
 	ctx, cancel := context.WithTimeout(ctx, readersWait)
 	defer cancel()
 
-	mayBeReader := func(c admin.TopicConsumer) bool { return c.Kind == "other" || c.OnlyLookedUp }
+	mayBeReader := func(c admin.TopicConsumer) bool { return c.Kind == "other" }
 	if !isLiveUpdate(r) && slices.ContainsFunc(p.Queue.Consumers, mayBeReader) {
 		list, err := c.opts.Gateway.Readers(ctx, p.Queue.Name, "")
 		readers.Unknown = err != nil

@@ -67,34 +67,27 @@ func (o *Overview) statisticsOf(ctx context.Context, q *catalog.Queue, c *broker
 }
 
 func (o *Overview) describeConsumer(ctx context.Context, q *catalog.Queue, c *broker.TopicConsumer) (statistics consumerStatistics) {
-	var checking sync.WaitGroup
-	if c.Entry != nil {
-		checking.Go(func() { statistics.onlyFound = o.broker.Catalog.OnlyFound(ctx, c.Entry) })
-	}
-
 	if lag, err := o.broker.Catalog.Lag(ctx, q, c.Name); err == nil {
 		statistics.uncommitted = &lag.Uncommitted
 		statistics.removed = lag.Removed
 		statistics.maybeRemoved = lag.MaybeRemoved
 		statistics.hasSession = lag.HasSession
 	}
-
-	checking.Wait()
 	return statistics
 }
 
 func shownConsumer(c *topicConsumer) admin.TopicConsumer {
-	out := admin.TopicConsumer{Name: c.Name, OnlyLookedUp: c.onlyFound, Uncommitted: c.uncommitted, StorageLimitBytes: c.StorageLimit}
+	out := admin.TopicConsumer{Name: c.Name, Uncommitted: c.uncommitted, StorageLimitBytes: c.StorageLimit}
 	if !c.Important {
 		out.KeptSeconds = new(int64(c.Kept / time.Second))
 	}
-	if c.Kind == broker.QueueConsumer && c.Entry != nil && !c.onlyFound {
+	if c.Kind == broker.QueueConsumer && c.Entry != nil {
 		out.ExpirySeconds = new(api.QueueInt(c.Entry.Attributes, api.AttrRetention))
 	}
 
 	// Report messages lost to retention only for other applications' consumers. The gateway may process messages well
 	// before it commits them, so for its own consumers the removal of uncommitted messages does not prove a loss.
-	if c.Kind == broker.OtherConsumer || c.onlyFound {
+	if c.Kind == broker.OtherConsumer {
 		out.Removed = c.removed
 		out.MaybeRemoved = c.maybeRemoved
 	}

@@ -199,7 +199,7 @@ func adminError(err error) error {
 	case errors.Is(err, consumer.ErrOverLimit):
 		return fmt.Errorf("%w: a partition has too many changed messages that consumers have not reached yet", admin.ErrConflict)
 	case errors.Is(err, catalog.ErrTaskActive), errors.Is(err, catalog.ErrTooManyTasks),
-		errors.Is(err, broker.ErrPeriodRequired), errors.Is(err, catalog.ErrReadersConsumer), errors.As(err, new(*consumer.UnmovableError)):
+		errors.Is(err, broker.ErrPeriodRequired), errors.As(err, new(*consumer.UnmovableError)):
 		return fmt.Errorf("%w: %w", admin.ErrConflict, err)
 	}
 	return fmt.Errorf("%w: %s", admin.ErrUnavailable, strings.ReplaceAll(err.Error(), "\n", "; "))

@@ -79,7 +79,7 @@ func (o *Overview) readersAmong(consumers []topicConsumer, starves bool) (reader
 
 		ownedElsewhere := len(o.broker.OtherOwners(c.Entry)) > 0
 		mayStarve := starves && c.uncommitted != nil && *c.uncommitted > 0
-		if o.broker.IsOpen(c.Entry) || (ownedElsewhere && (c.hasSession || mayStarve) && !c.onlyFound) {
+		if o.broker.IsOpen(c.Entry) || (ownedElsewhere && (c.hasSession || mayStarve)) {
 			readers = append(readers, c.Entry)
 		}
 	}

@@ -21,7 +21,6 @@ type consumerStatistics struct {
 	uncommitted           *int64
 	removed, maybeRemoved int64 // as in catalog.Lag
 	hasSession            bool
-	onlyFound             bool
 }
 
 type consumerKey struct {

@@ -44,12 +44,10 @@ func uncommittedColumn(c *admin.TopicConsumer) string {
 }
 
 func usedByColumn(c *admin.TopicConsumer) string {
-	switch {
-	case c.OnlyLookedUp:
-		return "queue " + human.Escaped(c.UsedBy) + " (only looked up)"
-	case c.Kind == "queue":
+	switch c.Kind {
+	case "queue":
 		return "queue " + human.Escaped(c.UsedBy)
-	case c.Kind == "sns_topic":
+	case "sns_topic":
 		return "SNS topic " + human.Escaped(c.UsedBy)
 	}
 	return "another application"

@@ -14,7 +14,6 @@ func TestPrintConsumers(t *testing.T) {
 		"consumers of the topic: unknown":                          nil,
 		"a\\x1b\\t\tanother application\tunknown\tuntil committed": {{Name: "a\x1b\t", Kind: "other"}},
 		"a\tqueue q@a\t7\t1h0m0s":                                  {{Name: "a", Kind: "queue", UsedBy: "q@a", Uncommitted: new(int64(7)), KeptSeconds: hour}},
-		"\tqueue q@a (only looked up)\t":                           {{Kind: "queue", UsedBy: "q@a", OnlyLookedUp: true}},
 		"\t10m0s, and then they expire":                            {{KeptSeconds: hour, ExpirySeconds: new(int64(600))}},
 		"\t1h0m0s, and then they expire":                           {{ExpirySeconds: hour}},
 		"unknown\t1h0m0s\n":                                        {{KeptSeconds: hour, ExpirySeconds: new(int64(7200))}},

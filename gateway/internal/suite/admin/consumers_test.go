@@ -58,7 +58,7 @@ func TestTopicConsumersAreClassified(t *testing.T) {
 			&Ydb_Topic.Consumer{Name: ydb.CompactionConsumer},
 		)
 		s.CreateQueue("orders@billing", nil)
-		s.Call("GetQueueUrl", object{"QueueName": "orders@shop"})
+		s.CreateQueue("orders@shop", nil)
 		resp, err := s.Conn.Topics().CommitOffset(t.Context(), &Ydb_Topic.CommitOffsetRequest{Path: "/local/orders", Consumer: "analytics", Offset: 1})
 		testcheck.Must(t, ydb.Operation(resp.GetOperation(), err, nil))
 		queues := s.QueueNames()
@@ -70,7 +70,7 @@ func TestTopicConsumersAreClassified(t *testing.T) {
 			{Name: "analytics", Kind: "other", Uncommitted: new(int64(2)), KeptSeconds: hours(1)},
 			{Name: "archive", Kind: "other", Uncommitted: all},
 			{Name: "billing", Kind: "queue", UsedBy: "orders@billing", Uncommitted: all, KeptSeconds: hours(97), ExpirySeconds: hours(96)},
-			{Name: "shop", Kind: "queue", UsedBy: "orders@shop", OnlyLookedUp: true, Uncommitted: all, KeptSeconds: hours(200)},
+			{Name: "shop", Kind: "queue", UsedBy: "orders@shop", Uncommitted: all, KeptSeconds: hours(200), ExpirySeconds: hours(96)},
 		}
 		if diff := cmp.Diff(want, s.DescribeQueue("orders").Consumers); diff != "" {
 			t.Errorf("consumers (-want +got):\n%s", diff)
@@ -81,7 +81,7 @@ func TestTopicConsumersAreClassified(t *testing.T) {
 
 		s.CreateSNSTopic("news", teststack.Attributes{"YdbTopic": "orders"})
 		s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/orders",
-			"analytics another application 2 1 h", "3 until committed", "orders@shop It was only looked up", "SNS topic news")
+			"analytics another application 2 1 h", "3 until committed", "queue orders@shop", "SNS topic news")
 	})
 }
 

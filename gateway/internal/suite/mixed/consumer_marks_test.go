@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -13,8 +12,6 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/console"
-	"sqsgate/gateway/operator"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicclient"
@@ -154,73 +151,5 @@ func TestQueueThatWasCreatedOnAConsumerIsNoReaderUntilItIsDeleted(t *testing.T) 
 		l.Call("DeleteQueue", object{"QueueUrl": lookedUpLedger})
 		l.wantLedger(t, topicclient.ReaderOptions{}, "sent")
 		l.AdminCall(http.MethodPost, libraryQueue+"/readers/drop?reader=ledger", new(admin.ReaderResult))
-	})
-}
-
-func TestConsoleOffersNoChangeOfALookedUpConsumer(t *testing.T) {
-	t.Parallel()
-	runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
-		l.addLedgerInYDB()
-		l.Call("GetQueueUrl", object{"QueueName": lookedUpLedger})
-		l.CreateQueue("other.fifo", object{"FifoQueue": "true", "RedrivePolicy": teststack.RedrivePolicy(lookedUpLedger, 5)})
-		browser := l.OpenConsole(console.Options{})
-		wantOffered := func(want bool) {
-			t.Helper()
-			page := browser.WantPage(http.StatusOK, "/ui/queues/"+lookedUpLedger+"/dead-letters", "Delete queue")
-			for _, button := range []string{">Purge queue</button>", ">Send message</button>", ">Redrive all messages</button>"} {
-				if got := strings.Contains(page, button); got != want {
-					t.Errorf("the page has %s: %t, want %t", button, got, want)
-				}
-			}
-			if got := strings.Contains(page, "sqsgate readers skip"); got == want {
-				t.Errorf("the page names the remedy: %t, want %t", got, !want)
-			}
-		}
-		wantOffered(false)
-
-		l.CreateQueue(lookedUpLedger, object{"FifoQueue": "true"})
-		wantOffered(true)
-	})
-}
-
-func TestOperatorCannotChangeALookedUpConsumer(t *testing.T) {
-	t.Parallel()
-	const remedy = "sqsgate readers skip"
-	runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
-		l.RunTasks()
-		l.sendInOrder("read")
-		l.wantLedger(t, topicclient.ReaderOptions{AddConsumer: true}, "read")
-		l.sendInOrder("bad", "good")
-		l.Call("GetQueueUrl", object{"QueueName": lookedUpLedger})
-		l.CreateQueue("other.fifo", object{"FifoQueue": "true", "RedrivePolicy": teststack.RedrivePolicy(lookedUpLedger, 5)})
-		l.WantFound(lookedUpLedger, "", "bad", "good")
-
-		for _, action := range operator.Actions() {
-			w := l.AdminDo(admin.Options{}, http.MethodPost, lookedUpLedger+"/messages/"+action.Name+"?all=true")
-			if w.Code != http.StatusConflict || !strings.Contains(w.Body.String(), remedy) {
-				t.Errorf("%s: %d %s", action.Name, w.Code, w.Body)
-			}
-		}
-
-		browser := l.OpenConsole(console.Options{})
-		for _, form := range []url.Values{
-			{"do": {"purge"}, "confirm": {lookedUpLedger}},
-			{"do": {"redrive"}, "destination": {"other.fifo"}},
-			{"do": {"send"}, "body": {"m"}, "MessageGroupId": {"g"}, "MessageDeduplicationId": {"m"}},
-		} {
-			form.Set("csrf", browser.CSRF())
-			page := browser.Request(http.StatusBadRequest, "/ui/queues/"+lookedUpLedger+"/dead-letters", form).Body.String()
-			if !strings.Contains(page, remedy) {
-				t.Errorf("%s does not name the remedy: %.600s", form.Get("do"), teststack.PageText(page))
-			}
-		}
-
-		// A replay only reads what the reader has committed.
-		l.AdminCall(http.MethodPost, lookedUpLedger+"/replays?all=true&to=other.fifo", new(admin.Replay))
-		l.AwaitReplay(lookedUpLedger)
-		l.WantDrained("other.fifo", "read")
-
-		l.WantNeverLoaded(lookedUpLedger)
-		l.wantLedger(t, topicclient.ReaderOptions{}, "bad", "good")
 	})
 }

@@ -3,7 +3,6 @@ package mixed_test
 import (
 	"cmp"
 	"net/http"
-	"strings"
 	"testing"
 	"time"
 
@@ -99,30 +98,15 @@ func TestLookedUpConsumerKeepsItsAvailabilityPeriod(t *testing.T) {
 	})
 }
 
-func TestDialogsWarnOfALookedUpConsumer(t *testing.T) {
+func TestDeleteDialogSaysWhetherTheConsumerStays(t *testing.T) {
 	t.Parallel()
-	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
-		s.CreateQueue("q", nil)
-		s.CreateQueue("q@billing", nil)
-		lookUpShop(s, &Ydb_Topic.Consumer{Name: "shop"})
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/q", 1, "shop")
+		s.CreateQueue("q@shop", nil)
 
 		v := s.OpenConsole(console.Options{})
-		wantWarnings := func(queue string, want int, texts ...string) {
-			t.Helper()
-			page := v.WantPage(http.StatusOK, "/ui/queues/"+queue, texts...)
-			if got := strings.Count(page, "may be another application's.</strong>"); got != want {
-				t.Errorf("the page of %s has %d warnings, want %d", queue, got, want)
-			}
-		}
-		wantWarnings("q", 0)
-		wantWarnings("q@billing", 0)
-		wantWarnings("q@shop", 1, "It was only looked up", "sqsgate readers skip", "Deleting the queue keeps", "Only the queue's attributes and tags are deleted")
-
-		restore := s.RejectJournal("q@shop", Ydb.StatusIds_UNAUTHORIZED)
-		wantWarnings("q@shop", 2, "could not check")
-		restore()
-
+		v.WantPage(http.StatusOK, "/ui/queues/q@shop", "Only the queue's attributes and tags are deleted")
 		s.Receive("q@shop", nil)
-		wantWarnings("q@shop", 0)
+		v.WantPage(http.StatusOK, "/ui/queues/q@shop", "Only the consumer shop is removed")
 	})
 }
