@@ -202,7 +202,6 @@ func TestTopicConsumersShowRemovedMessages(t *testing.T) {
 	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		committed := map[string]int64{"behind": 1, "done": 3, "shop": 2}
 		ordersWith(s, &Ydb_Topic.Consumer{Name: "behind"}, &Ydb_Topic.Consumer{Name: "done"}, &Ydb_Topic.Consumer{Name: "idle"}, &Ydb_Topic.Consumer{Name: "shop"})
-		s.Call("GetQueueUrl", object{"QueueName": "orders@shop"})
 		for name, offset := range committed {
 			resp, err := s.Conn.Topics().CommitOffset(t.Context(), &Ydb_Topic.CommitOffsetRequest{Path: "/local/orders", Consumer: name, Offset: offset})
 			testcheck.Must(t, ydb.Operation(resp.GetOperation(), err, nil))
