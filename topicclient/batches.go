@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"strings"
 	"time"
 
 	"sqsgate/codec"
@@ -44,7 +45,7 @@ func (o BatchOptions) validate() error {
 // uncommitted, and the next loop or Reader gets its messages again. After a crash or a reconnection, recently committed
 // messages can also come again. To stop after a batch, cancel ctx.
 //
-// A message that cannot be decoded comes in a batch of its own, with only its position, and with an error that matches
+// A message that cannot be decoded comes in a batch of its own, with its stored bytes as the body, and with an error that matches
 // [ErrUndecodable]. A loop that continues skips that message. After any other error, such as that of ctx, the sequence
 // ends. Outages are retried.
 //
@@ -155,6 +156,11 @@ func (r *Reader) decode(record *codec.Record, partition int64, e *fetched) (Rece
 	}
 	if err != nil {
 		err = undecodable(&m, r.topic, err)
+		m.Message, _ = messageOf(codec.Record{ProducerID: record.ProducerID, Metadata: record.Metadata}, record.Data) // Only an envelope can fail.
+		m.Codec = record.Codec
+	}
+	if r.positions.Load != nil && strings.HasSuffix(r.topic, ".fifo") {
+		m.Deduplication = deduplicationOf(*record, &m)
 	}
 	return m, err
 }
@@ -175,12 +181,8 @@ func (r *Reader) contentOf(record codec.Record) (_ Message, err error) {
 // settle records the outcome of a batch, and empties it.
 func (r *Reader) settle(ctx context.Context, b *batch, result batchResult) {
 	for i := range b.claims {
-		c := &b.claims[i]
-		if result == skipped && c.partition == b.first.Partition {
-			c.stored = b.first.Offset
-		}
 		if result >= skipped {
-			r.storePosition(ctx, c)
+			r.storePosition(ctx, &b.claims[i], result == skipped)
 		}
 	}
 

@@ -36,7 +36,7 @@ type ConsumeOptions struct {
 	// [Reader.Stats] then name it.
 	BadMessage func(ctx context.Context, m Received, err error) error
 
-	// Undecodable is called instead of Handler for a message that cannot be decoded, with the message's position and an
+	// Undecodable is called instead of Handler for a message that cannot be decoded, with its stored bytes as the body and an
 	// error that matches [ErrUndecodable]. It returns nil to skip the message, and is retried like Handler. Without it,
 	// Consume returns that error, and leaves the message uncommitted.
 	Undecodable func(ctx context.Context, m Received, err error) error

@@ -46,6 +46,7 @@
 // APIs. [Reader.Batches] and [Reader.Messages] feed one loop, and [Reader.Consume] runs a handler on several partitions at
 // once. All three keep each group in order, and commit a message only when the application has finished it. A handler
 // can get past a message with [ErrBadMessage], and [Positions] lets an application store each message exactly once.
+// A repeated write is a second message, which package pgsink drops.
 //
 // To use the SDK's reader or listener yourself, start it with [ReaderDecoders] or [ListenerDecoders], and pass each message
 // to [Consumer.Decode].

@@ -143,7 +143,7 @@ func TestChildIsAssignedAgainIfItsParentLeavesBeforeItsEnd(t *testing.T) {
 		l := newLedger(map[int64]int64{0: 1})
 		l.down.Store(true) // No partition can start.
 		r := e.open(l.options())
-		e.consume(r, topicclient.ConsumeOptions{Handler: l.handle})
+		e.consume(r, topicclient.ConsumeOptions{Handler: l.handler(r)})
 		testcheck.Elapse(time.Second)
 		other, err := topicapi.OpenCommitSession(t.Context(), e.Conn.Topics(), topicapi.CommitRequest{
 			Path: eventsTopic, Consumer: "analytics", Partitions: []int64{0}, Changed: func() {},

@@ -25,51 +25,99 @@ type ledger struct {
 	down atomic.Bool // for Load and Store
 
 	positionsMu sync.Mutex
-	next        map[int64]int64
+	positions   map[positionKey]topicclient.Position
 }
 
+type positionKey struct {
+	topic, topicID, consumer string
+	partition                int64
+}
+
+func keyOf(p topicclient.Position) positionKey {
+	return positionKey{p.Topic, p.TopicID, p.Consumer, p.Partition}
+}
+
+// newLedger returns a ledger whose positions have neither a TopicID nor a time.
 func newLedger(next map[int64]int64) *ledger {
-	l := &ledger{next: map[int64]int64{}}
-	maps.Copy(l.next, next)
+	l := &ledger{positions: map[positionKey]topicclient.Position{}}
+	for partition, offset := range next {
+		p := topicclient.Position{Topic: eventsTopic, Consumer: "analytics", Partition: partition, Next: offset}
+		l.positions[keyOf(p)] = p
+	}
 	return l
 }
+
+// dump returns a ledger with the same positions, and without messages.
+func (l *ledger) dump() *ledger { return &ledger{positions: maps.Clone(l.positions)} }
 
 func (l *ledger) options() topicclient.ReaderOptions {
 	return topicclient.ReaderOptions{Positions: topicclient.Positions{Load: l.load, Store: l.store}}
 }
 
-func (l *ledger) load(_ context.Context, partition int64) (int64, error) {
-	if l.down.Load() {
-		return 0, errSinkDown
-	}
-	l.positionsMu.Lock()
-	defer l.positionsMu.Unlock()
-	return l.next[partition], nil
-}
-
-func (l *ledger) store(_ context.Context, partition, next int64) error {
+func (l *ledger) load(_ context.Context, p *topicclient.Position) error {
 	if l.down.Load() {
 		return errSinkDown
 	}
-	l.set(partition, next)
-	return nil
-}
-
-func (l *ledger) set(partition, next int64) {
 	l.positionsMu.Lock()
 	defer l.positionsMu.Unlock()
-	l.next[partition] = next
+	if stored, found := l.positions[keyOf(*p)]; found {
+		*p = stored
+	}
+	return nil
 }
 
-func (l *ledger) handle(_ context.Context, batch []topicclient.Received) error {
-	if slices.Contains(bodiesOf(batch), "bad") {
-		return errConstraint
+func (l *ledger) store(_ context.Context, from, to topicclient.Position) error {
+	if l.down.Load() {
+		return errSinkDown
 	}
-	for _, m := range batch {
-		l.set(m.Partition, m.Offset+1)
+	l.positionsMu.Lock()
+	defer l.positionsMu.Unlock()
+	if stored := l.positions[keyOf(to)]; stored.Next != from.Next || !stored.WrittenAt.Equal(from.WrittenAt) {
+		return errors.New("the position has changed")
 	}
-	l.add(batch...)
+	l.positions[keyOf(to)] = to
 	return nil
+}
+
+// next returns the positions that are not 0, by partition.
+func (l *ledger) next() map[int64]int64 {
+	l.positionsMu.Lock()
+	defer l.positionsMu.Unlock()
+	next := map[int64]int64{}
+	for _, p := range l.positions {
+		if p.Next > 0 {
+			next[p.Partition] = p.Next
+		}
+	}
+	return next
+}
+
+// handler stores the batches of one partition.
+func (l *ledger) handler(r *topicclient.Reader) func(context.Context, []topicclient.Received) error {
+	return func(ctx context.Context, batch []topicclient.Received) error {
+		if slices.Contains(bodiesOf(batch), "bad") {
+			return errConstraint
+		}
+		from, to := r.PositionChange(batch[len(batch)-1])
+		err := l.store(ctx, from, to)
+		if err == nil {
+			l.add(batch...)
+		}
+		return err
+	}
+}
+
+// follow calls Follow or Rewind.
+func (e events) follow(call func(context.Context, topicclient.ReaderOptions) error, l *ledger) error {
+	testcheck.Elapse(time.Second) // The last session ends.
+	return call(e.t.Context(), topicclient.ReaderOptions{Driver: e.db, Topic: eventsTopic, Consumer: "analytics", Positions: l.options().Positions})
+}
+
+// seek moves the stopped reader in a partition.
+func (e events) seek(partition, offset int64) {
+	e.t.Helper()
+	testcheck.Elapse(time.Second)
+	testcheck.Must(e.t, e.db.Topic().CommitOffset(e.t.Context(), eventsTopic, partition, "analytics", offset))
 }
 
 func skipMessage(context.Context, topicclient.Received, error) error { return nil }
@@ -79,7 +127,7 @@ func (e events) runLedger(l *ledger, opts topicclient.ReaderOptions) error {
 	opts.Positions = l.options().Positions
 	r := e.open(opts)
 	defer e.close(r)
-	return r.Consume(e.within(time.Minute), topicclient.ConsumeOptions{Handler: l.handle, BadMessage: skipMessage, Undecodable: skipMessage})
+	return r.Consume(e.within(time.Minute), topicclient.ConsumeOptions{Handler: l.handler(r), BadMessage: skipMessage, Undecodable: skipMessage})
 }
 
 func (e events) wantPositionError(err error, texts ...string) {
@@ -101,8 +149,12 @@ func TestReaderResumesAtStoredPositionsAcrossSplits(t *testing.T) {
 		l := newLedger(map[int64]int64{0: 2, 1: 1})
 		testcheck.Must(t, e.runLedger(l, topicclient.ReaderOptions{}))
 		l.wantBodies(t, "a b")
-		if sent.Load() != 2 {
-			t.Errorf("%d bytes were downloaded, want 2", sent.Load())
+		if sent.Load() != 14 { // The last stored message of each position is read for its time.
+			t.Errorf("%d bytes were downloaded, want 14", sent.Load())
+		}
+		e.mustRun(l)
+		if sent.Load() != 14 {
+			t.Errorf("%d bytes were downloaded after a clean stop, want no more", sent.Load())
 		}
 		e.wantUnread(topicclient.ReaderOptions{})
 	})
@@ -116,7 +168,7 @@ func TestPositionBehindTheCommitEndsTheReader(t *testing.T) {
 		testcheck.Must(t, e.runLedger(newLedger(nil), topicclient.ReaderOptions{}))
 		e.write(1, "c")
 		for _, restored := range []*ledger{newLedger(nil), newLedger(map[int64]int64{0: 1})} {
-			e.wantPositionError(e.runLedger(restored, topicclient.ReaderOptions{}), "partition 0", "up to 2", "readers seek QUEUE analytics --to oldest")
+			e.wantPositionError(e.runLedger(restored, topicclient.ReaderOptions{}), "partition 0", "up to 2", "readers seek /local/events analytics --to oldest", "call Follow")
 			restored.wantBodies(t, "")
 		}
 		e.wantPositionError(e.runLedger(newLedger(map[int64]int64{0: 2, 1: 2}), topicclient.ReaderOptions{}), "partition 1", "ends at 1")
@@ -125,12 +177,68 @@ func TestPositionBehindTheCommitEndsTheReader(t *testing.T) {
 		testcheck.Must(t, e.Control.Expire(eventsTopic))
 		e.write(1, "d")
 		l := newLedger(map[int64]int64{0: 1})
-		e.wantPositionError(e.runLedger(l, topicclient.ReaderOptions{}), "partition 0", "removed the messages below 2")
+		e.wantPositionError(e.runLedger(l, topicclient.ReaderOptions{}), "partition 0", "then call Follow to go on without the messages below 2")
 		l.wantBodies(t, "")
 
-		l.set(0, 2)
+		testcheck.Must(t, e.follow(topicclient.Follow, l))
 		testcheck.Must(t, e.runLedger(l, topicclient.ReaderOptions{}))
 		l.wantBodies(t, "d")
+	})
+}
+
+func TestChildDoesNotOvertakeARestoredAncestor(t *testing.T) {
+	t.Parallel()
+	inReaderProfiles(t, 1, func(t *testing.T, e events) {
+		e.write(0, "a", "b")
+		e.split(0)
+		e.split(1)
+		e.mustRun(newLedger(nil))
+		e.write(3, "c")
+
+		l := newLedger(map[int64]int64{0: 1})
+		opts := l.options()
+		opts.Positions.Load = func(ctx context.Context, p *topicclient.Position) error {
+			if p.Partition == 0 { // So a child that does not wait for this position is quicker.
+				testcheck.Sleep(10 * time.Second)
+			}
+			return l.load(ctx, p)
+		}
+		r := e.open(opts)
+		e.wantPositionError(r.Consume(e.within(time.Minute), topicclient.ConsumeOptions{Handler: l.handler(r)}), "partition 0")
+		l.wantBodies(t, "")
+	})
+}
+
+func TestFollowAndRewind(t *testing.T) {
+	t.Parallel()
+	inReaderProfiles(t, 3, func(t *testing.T, e events) {
+		l := newLedger(nil)
+		e.write(0, "a")
+		e.write(1, "b")
+		e.mustRun(l)
+		e.write(0, "skipped", "c")
+		e.write(2, "skipped")
+		e.seek(0, 2)
+		e.seek(1, 0) // as after a crash before the commit
+		e.seek(2, 1)
+		e.wantPositionError(e.runLedger(l, topicclient.ReaderOptions{}), "after a seek or a skip", "call Follow")
+
+		for range 2 {
+			testcheck.Must(t, e.follow(topicclient.Follow, l))
+		}
+		l = l.dump()
+		e.mustRun(l)
+		l.wantBodies(t, "c")
+
+		e.seek(0, 1)
+		testcheck.Must(t, e.follow(topicclient.Rewind, l))
+		e.mustRun(l)
+		l.wantBodies(t, "c skipped c")
+
+		e.open(l.options())
+		if err := e.follow(topicclient.Rewind, l); err == nil || !strings.Contains(err.Error(), "connected") {
+			t.Errorf("got %v, want a refusal while the reader is connected", err)
+		}
 	})
 }
 
@@ -177,10 +285,10 @@ func TestBatchWithoutAByteLimit(t *testing.T) {
 	t.Parallel()
 	runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
 		e.write(0, "a", "b")
-		r := e.open(topicclient.ReaderOptions{})
-		defer e.close(r)
 		l := newLedger(nil)
-		testcheck.Must(t, r.Consume(e.within(time.Minute), topicclient.ConsumeOptions{Handler: l.handle, Batch: topicclient.BatchOptions{MaxBytes: math.MaxInt}}))
+		r := e.open(l.options())
+		defer e.close(r)
+		testcheck.Must(t, r.Consume(e.within(time.Minute), topicclient.ConsumeOptions{Handler: l.handler(r), Batch: topicclient.BatchOptions{MaxBytes: math.MaxInt}}))
 		l.wantBodies(t, "a b")
 	})
 }
@@ -191,10 +299,12 @@ func TestRestoreIsNoticedByARunningReader(t *testing.T) {
 		e.write(0, "a", "b")
 		l := newLedger(nil)
 		time.AfterFunc(time.Second, func() {
-			l.set(0, 1)
+			l.positionsMu.Lock()
+			clear(l.positions)
+			l.positionsMu.Unlock()
 			e.write(0, "c")
 		})
-		e.wantPositionError(e.runLedger(l, topicclient.ReaderOptions{}), "has the position 1, but is finished up to 2")
+		e.wantPositionError(e.runLedger(l, topicclient.ReaderOptions{}), "fallen from 2 to 0", "--to oldest")
 		l.wantBodies(t, "a b")
 		e.wantUnread(topicclient.ReaderOptions{}, "c")
 	})
@@ -218,8 +328,8 @@ func TestUnhandledMessagesLeaveNoGap(t *testing.T) {
 			testcheck.Must(t, e.runLedger(l, topicclient.ReaderOptions{}))
 		}
 		l.wantBodies(t, "a")
-		if want := map[int64]int64{0: 2, 1: 1, 2: 1, 3: 1}; !maps.Equal(l.next, want) {
-			t.Errorf("got the positions %v, want %v", l.next, want)
+		if want := map[int64]int64{0: 2, 1: 1, 2: 1, 3: 1}; !maps.Equal(l.next(), want) {
+			t.Errorf("got the positions %v, want %v", l.next(), want)
 		}
 	})
 }
@@ -233,16 +343,17 @@ func TestPositionsSurviveFailuresOfTheDatabase(t *testing.T) {
 			time.AfterFunc(10*time.Second, func() { l.down.Store(false) })
 		}
 		e.Control.OnCommit(func(c topicd.CommitEvent) {
-			if position, err := l.load(t.Context(), 0); err != nil || c.New > position {
-				t.Errorf("offset %d is committed at the position %d, %v", c.New, position, err)
+			if position := l.next()[0]; c.New > position {
+				t.Errorf("offset %d is committed at the position %d", c.New, position)
 			}
 		})
 		e.write(0, "a", "b")
 		outage()
-		e.consume(e.open(l.options()), topicclient.ConsumeOptions{
+		r := e.open(l.options())
+		e.consume(r, topicclient.ConsumeOptions{
 			Handler: func(ctx context.Context, batch []topicclient.Received) error {
 				defer outage()
-				return errors.Join(l.handle(ctx, batch), errSinkDown) // The transaction commits, but its response is lost.
+				return errors.Join(l.handler(r)(ctx, batch), errSinkDown) // The transaction commits, but its response is lost.
 			},
 			Undecodable: func(context.Context, topicclient.Received, error) error {
 				if len(l.all()) == 2 {
@@ -256,7 +367,7 @@ func TestPositionsSurviveFailuresOfTheDatabase(t *testing.T) {
 		e.writeCorrupt(0)
 		testcheck.Elapse(time.Minute)
 		l.wantBodies(t, "a b skipped")
-		if position, _ := l.load(t.Context(), 0); position != 3 {
+		if position := l.next()[0]; position != 3 {
 			t.Errorf("the position is %d, want 3", position)
 		}
 	})
@@ -271,7 +382,7 @@ func TestLoopResumesAtStoredPositions(t *testing.T) {
 		r := e.open(l.options())
 		for batch, err := range r.Batches(e.within(time.Minute), topicclient.BatchOptions{}) {
 			if err == nil {
-				testcheck.Must(t, l.handle(t.Context(), batch))
+				testcheck.Must(t, l.handler(r)(t.Context(), batch))
 			}
 		}
 		e.close(r)

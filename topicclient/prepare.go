@@ -25,14 +25,14 @@ type start struct {
 	position int64
 }
 
-// prepare finds out when and where a new assignment may start. end is the partition's end offset that came with it.
+// prepare finds out when and where a new assignment may start.
 //
 // The server can assign a partition before its ancestors are committed, even to another Reader than theirs. Waiting for
 // them keeps each group in order. It also delays the first commit, for which some versions of YDB would end the session.
-func (s *session) prepare(a *assignment, end int64) {
+func (s *session) prepare(a *assignment) {
 	loop := retry.Loop{Log: s.log, Message: "cannot start a partition"}
 	for {
-		found, err := s.findStart(a.ctx, a.partition, end)
+		found, err := s.findStart(a.ctx, a.partition)
 		switch {
 		case err == nil:
 			s.inbox.update(func() {
@@ -53,7 +53,7 @@ func (s *session) prepare(a *assignment, end int64) {
 }
 
 // findStart waits until the ancestors of a partition are committed to their ends.
-func (s *session) findStart(ctx context.Context, partition, end int64) (start, error) {
+func (s *session) findStart(ctx context.Context, partition int64) (start, error) {
 	d, err := s.await(ctx, s.graph, func(d *topicapi.Description) bool { return d.Partition(partition) != nil })
 	if err != nil {
 		return start{}, err
@@ -70,7 +70,7 @@ func (s *session) findStart(ctx context.Context, partition, end int64) (start, e
 		return start{}, err
 	}
 	if s.positions.Load != nil {
-		found.position, err = s.startPosition(ctx, d, partition, end)
+		found.position, err = s.startPosition(ctx, d, partition)
 	}
 	return found, err
 }

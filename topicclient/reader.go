@@ -29,6 +29,8 @@ type Reader struct {
 	log       *slog.Logger
 
 	addedConsumer bool
+	topicID       string   // is set only with positions
+	loaded        sync.Map // by partition, the Position before its present batch
 
 	inbox    *inbox
 	counters readerCounters
@@ -41,7 +43,19 @@ type Reader struct {
 // OpenReader returns a Reader for an existing topic. If the database is unavailable, it waits until ctx ends.
 // Cancelling ctx later does not affect the Reader, which reads ahead until it is closed.
 func OpenReader(ctx context.Context, opts ReaderOptions) (*Reader, error) {
-	opts = opts.withDefaults()
+	r, err := newReader(&opts)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.open(ctx, &opts); err != nil {
+		return nil, fmt.Errorf("topicclient: opening %s: %w", r.topic, withContextError(ctx, err))
+	}
+	return r, nil
+}
+
+// newReader completes the options, and returns a Reader without a session.
+func newReader(opts *ReaderOptions) (*Reader, error) {
+	*opts = opts.withDefaults()
 	if err := opts.validate(); err != nil {
 		return nil, fmt.Errorf("topicclient: %w", err)
 	}
@@ -50,7 +64,7 @@ func OpenReader(ctx context.Context, opts ReaderOptions) (*Reader, error) {
 		return nil, fmt.Errorf("topicclient: %w", err)
 	}
 	topic := absolute(opts.Driver, opts.Topic)
-	r := &Reader{
+	return &Reader{
 		consumer:  Consumer{Driver: opts.Driver, Name: opts.Consumer},
 		topics:    topicapi.Borrow(opts.Driver).Topics(),
 		topic:     topic,
@@ -59,14 +73,15 @@ func OpenReader(ctx context.Context, opts ReaderOptions) (*Reader, error) {
 		log:       opts.Logger.With(slog.String("topic", topic), slog.String("consumer", opts.Consumer)),
 		inbox:     newInbox(opts.BufferBytes),
 		stopped:   make(chan struct{}),
-	}
-	if err := r.open(ctx, &opts); err != nil {
-		return nil, fmt.Errorf("topicclient: opening %s: %w", r.topic, withContextError(ctx, err))
-	}
-	return r, nil
+	}, nil
 }
 
 func (r *Reader) open(ctx context.Context, opts *ReaderOptions) error {
+	if r.positions.Load != nil {
+		if err := r.openPositions(ctx, opts); err != nil {
+			return err
+		}
+	}
 	setup := consumerSetup{opts: opts, topic: r.topic}
 	if err := setup.run(ctx); err != nil {
 		return err

@@ -82,13 +82,17 @@ func slowDisk(sync time.Duration) vfs.FS {
 func (e events) connect(dialed func(net.Conn) (net.Conn, error)) *ydb.Driver {
 	pipe := testpipe.Listen()
 	e.ListenOn(pipe)
-	dialer := grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
+	return e.dial(func(ctx context.Context) (net.Conn, error) {
 		conn, err := pipe.Dial(ctx)
 		if err != nil {
 			return nil, err
 		}
 		return dialed(conn)
 	})
+}
+
+func (e events) dial(dial func(context.Context) (net.Conn, error)) *ydb.Driver {
+	dialer := grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return dial(ctx) })
 	db, err := ydb.Open(e.t.Context(), "grpc://127.0.0.1:0/local", topicclient.DriverOptions(), ydb.With(config.WithGrpcOptions(dialer)), ydb.WithBalancer(balancers.SingleConn()))
 	testcheck.Must(e.t, err)
 	e.t.Cleanup(func() { testcheck.Must(e.t, db.Close(context.WithoutCancel(e.t.Context()))) })

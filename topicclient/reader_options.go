@@ -34,7 +34,7 @@ type ReaderOptions struct {
 
 	// StartAt is the write time from which a consumer that AddConsumer adds reads the topic. It must not be in the future.
 	// By default, the consumer begins with the oldest message. An existing consumer continues where it was, so read a
-	// period again with a new name.
+	// period again with a new name. A consumer that is added again begins no later than its stored positions.
 	StartAt time.Time
 
 	// KeepUnread is how long the topic must keep the messages that the consumer has not committed. With AddConsumer, the
@@ -104,6 +104,20 @@ func (o ReaderOptions) newDecoder() (*codec.Decoder, error) {
 		custom[strconv.Itoa(int(number))] = decoder
 	}
 	return codec.NewDecoder(codec.DecoderOptions{Custom: custom})
+}
+
+// DecodeBody tries again to decode a message that has a Codec. The error matches [ErrUndecodable].
+func (o ReaderOptions) DecodeBody(m *Received) error {
+	decoder, err := o.newDecoder()
+	if err != nil || m.Codec == 0 {
+		return err
+	}
+	body, err := decoder.Decompress(m.Body, codec.Encodings{}.Name(m.Codec))
+	if err != nil {
+		return undecodable(m, o.Topic, err)
+	}
+	m.Body, m.Codec = body, 0
+	return nil
 }
 
 func queueConsumerError(name string) error {

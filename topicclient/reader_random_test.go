@@ -50,7 +50,7 @@ func TestReadersUnderRandomFaults(t *testing.T) {
 					events: e, random: rand.New(rand.NewPCG(uint64(seed), 0)), history: testfault.RecordEvents(t), hits: &hits,
 					mayRepeat: seed%2 == 1, hasLoops: seed/2%2 == 1, hasPositions: seed%3 == 0,
 					active: []int64{0, 1, 2, 3}, written: map[string]int{}, next: map[string]int{}, finished: map[[2]int64]bool{},
-					positions: map[int64]int64{}, expired: map[int64]int64{}, parents: map[int64]int64{}, troubles: map[int64]trouble{},
+					positions: map[int64]topicclient.Position{}, expired: map[int64]int64{}, parents: map[int64]int64{}, troubles: map[int64]trouble{},
 				}
 				g.run()
 			})
@@ -78,7 +78,7 @@ type readerGroup struct {
 	mu        sync.Mutex
 	next      map[string]int    // the first number that is not finished, by message group
 	finished  map[[2]int64]bool // by partition and offset
-	positions map[int64]int64
+	positions map[int64]topicclient.Position
 	expired   map[int64]int64 // the first offset that has not expired, by partition
 	parents   map[int64]int64
 	troubles  map[int64]trouble
@@ -336,13 +336,20 @@ func (g *readerGroup) leave(member int) {
 	})
 }
 
-func (g *readerGroup) loadPosition(_ context.Context, partition int64) (next int64, _ error) {
-	g.locked(func() { next = g.positions[partition] })
-	return next, nil
+func (g *readerGroup) loadPosition(_ context.Context, p *topicclient.Position) error {
+	if p.TopicID != "" {
+		g.locked(func() { p.Next, p.WrittenAt = g.positions[p.Partition].Next, g.positions[p.Partition].WrittenAt })
+	}
+	return nil
 }
 
-func (g *readerGroup) storePosition(_ context.Context, partition, next int64) error {
-	g.locked(func() { g.positions[partition] = max(g.positions[partition], next) })
+func (g *readerGroup) storePosition(_ context.Context, from, to topicclient.Position) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.positions[to.Partition].Next != from.Next {
+		return errSinkDown
+	}
+	g.positions[to.Partition] = to
 	return nil
 }
 
@@ -376,7 +383,9 @@ func (g *readerGroup) handle(ctx context.Context, batch []topicclient.Received) 
 	for _, m := range batch {
 		g.finished[[2]int64{m.Partition, m.Offset}] = true
 		g.next[m.GroupID] = max(g.next[m.GroupID], next[m.GroupID])
-		g.positions[m.Partition] = max(g.positions[m.Partition], m.Offset+1)
+		if m.Offset >= g.positions[m.Partition].Next {
+			g.positions[m.Partition] = topicclient.Position{Next: m.Offset + 1, WrittenAt: m.WrittenAt}
+		}
 	}
 	return nil
 }

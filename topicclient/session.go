@@ -158,7 +158,7 @@ func (s *session) noteResponse(ctx context.Context, response *fromServer) {
 		s.byID[a.id] = a
 		s.lastID = a.id
 		s.inbox.assigned = append(s.inbox.assigned, a)
-		s.goroutines.Go(func() { s.prepare(a, start.GetPartitionOffsets().GetEnd()) })
+		s.goroutines.Go(func() { s.prepare(a) })
 	}
 
 	if stop := response.GetStopPartitionSessionRequest(); stop != nil {

@@ -42,6 +42,6 @@ compare() {
 
 compare publisher '^- '
 compare worker '^- '
-compare topicclient '^- ' '^- (ReaderOptions\.Added|Consumer\.Added|Received\.MaySkip): removed$'
+compare topicclient '^- ' '^- (ReaderOptions\.Added|Consumer\.Added|Received\.MaySkip): removed$|^- Positions\.(Load|Store): changed from '
 compare codec "^- [(*]*($shown)[).:]"
 exit $status

@@ -87,7 +87,12 @@ func printMoves(out *bytes.Buffer, r *admin.ReaderResult) {
 func printMoved(out *bytes.Buffer, r *admin.ReaderResult) {
 	printMoves(out, r)
 	printLine(out, "The reader skips %s, and reads %d again.", messageCount(int(r.Skipped)), r.Repeated)
-	printLine(out, "If it stores its own positions, see docs/readers.md#readers-that-store-their-positions before you start it.")
+	if r.Skipped > 0 {
+		printLine(out, "If it stores its own positions, call Follow of package topicclient or pgsink before you start it.")
+	}
+	if r.Repeated > 0 {
+		printLine(out, "If it stores its own positions, leave them after a restore of its database. Call Rewind only to handle stored messages again.")
+	}
 }
 
 type skipCommand struct {

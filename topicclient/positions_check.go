@@ -1,0 +1,204 @@
+package topicclient
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sort"
+	"time"
+
+	topicapi "sqsgate/internal/ydb"
+)
+
+// Follow raises the positions that are behind their partition's commit, so that an application with opts.Positions passes
+// the messages that an operator has skipped with a seek or a skip. It fails while a Reader is connected. It is safe to repeat.
+func Follow(ctx context.Context, opts ReaderOptions) error { return followCommits(ctx, opts, false) }
+
+// Rewind is like [Follow], but also lowers the positions to the commits, so that the application handles messages again
+// after a seek back. Do not call it after a restore of its database.
+func Rewind(ctx context.Context, opts ReaderOptions) error { return followCommits(ctx, opts, true) }
+
+func followCommits(ctx context.Context, opts ReaderOptions, lower bool) error {
+	r, err := newReader(&opts)
+	if err != nil || r.positions.Load == nil {
+		return cmp.Or(err, errors.New("topicclient: ReaderOptions.Positions is required"))
+	}
+	d, err := topicapi.Describe(ctx, r.topics, topicapi.DescribeRequest{Path: r.topic, Consumer: opts.Consumer})
+	if err != nil {
+		return fmt.Errorf("topicclient: %w", err)
+	}
+	if slices.ContainsFunc(d.Partitions, func(p topicapi.Partition) bool { return p.Reader != "" }) {
+		return errors.New("topicclient: the reader is connected; stop all its instances first")
+	}
+	r.topicID = topicapi.TopicID(d.Topic.GetSelf())
+	for _, p := range d.Partitions {
+		_, err := r.movePosition(ctx, p.ID, func(ctx context.Context, position Position) (_ Position, err error) {
+			if !lower {
+				if position, err = r.fit(ctx, position); err != nil || position.Next >= p.Committed {
+					return position, err
+				}
+			}
+			position.Next = p.Committed
+			position.WrittenAt = time.Time{}
+			return r.fit(ctx, position)
+		})
+		if err != nil {
+			return fmt.Errorf("topicclient: %w", err)
+		}
+	}
+	return nil
+}
+
+// openPositions identifies the topic. If its consumer has to be added again, it also moves StartAt back to the stored
+// positions, because the messages in between would be hidden.
+func (r *Reader) openPositions(ctx context.Context, opts *ReaderOptions) error {
+	d, err := topicapi.Describe(ctx, r.topics, topicapi.DescribeRequest{Path: r.topic})
+	if err != nil {
+		return err
+	}
+	r.topicID = topicapi.TopicID(d.Topic.GetSelf())
+	if opts.StartAt.IsZero() || topicapi.ConsumerOf(d.Topic, opts.Consumer) != nil {
+		return nil
+	}
+	for _, partition := range d.Partitions {
+		p, err := r.load(ctx, partition.ID, r.topicID)
+		if err != nil {
+			return err
+		}
+		if p.hasTime() && p.WrittenAt.Before(opts.StartAt) {
+			opts.StartAt = p.WrittenAt
+		}
+	}
+	return nil
+}
+
+// startPosition returns the position of a new assignment. d has the consumer's offsets.
+func (r *Reader) startPosition(ctx context.Context, d *topicapi.Description, partition int64) (next int64, err error) {
+	if !topicapi.SameTopic(r.topicID, topicapi.TopicID(d.Topic.GetSelf())) {
+		return 0, fmt.Errorf("%w: the topic was recreated; leave the positions as they are, and start the reader again", ErrPosition)
+	}
+
+	// An ancestor's own Reader would notice too, but perhaps only after this partition has overtaken its messages.
+	var position Position
+	for _, id := range append(d.Ancestors(partition), partition) {
+		position, err = r.movePosition(ctx, id, func(ctx context.Context, stored Position) (Position, error) {
+			return r.checkPosition(ctx, d, stored)
+		})
+		if err != nil {
+			return 0, err
+		}
+	}
+	return position.Next, nil
+}
+
+// checkPosition compares a position with the commit, and moves it past the messages that the topic has removed unread.
+func (r *Reader) checkPosition(ctx context.Context, d *topicapi.Description, position Position) (_ Position, err error) {
+	p := d.Partition(position.Partition)
+	wasRestored := d.Topic.GetAttributes()["_restores"] != "" // See topicd/restore.go.
+	// On a cluster, reading one message can cost seconds of the read quota, so a handover avoids it.
+	if position.Next != p.Committed || !position.hasTime() || wasRestored {
+		if position, err = r.fit(ctx, position); err != nil {
+			return position, err
+		}
+	}
+
+	mayBeNew := position.Next == 0 && p.Committed <= p.Start // YDB can begin a consumer at a partition's start.
+	if position.Next < p.Committed && !mayBeNew {
+		advice := r.seekAdvice()
+		if position.Next < p.Start {
+			advice += fmt.Sprintf(", and then call Follow to go on without the messages below %d, which the topic has removed", p.Start)
+		}
+		return position, fmt.Errorf("%w: partition %d has the position %d, but is finished up to %d; after a restore of the database, %s; "+
+			"after a seek or a skip, or if the reader had no positions, call Follow of package topicclient or pgsink instead", ErrPosition, p.ID, position.Next, p.Committed, advice)
+	}
+	if position.Next >= p.Start {
+		return position, nil
+	}
+
+	isNew := position.Next == 0 && (p.Committed == 0 || r.addedConsumer)
+	if !isNew {
+		r.warn("messages after the stored position have expired", slog.Int64("partition", p.ID), slog.Int64("position", position.Next), slog.Int64("start", p.Start))
+	}
+	if position.Next == 0 && !d.ReadFrom.IsZero() && p.Start < p.End {
+		return position, nil // More messages that precede StartAt may expire, without any loss.
+	}
+	position.Next = p.Start // The server may raise the commit to the start, which must not look like a restore later.
+	return r.fit(ctx, position)
+}
+
+func (r *Reader) seekAdvice() string {
+	return fmt.Sprintf(`stop all readers, leave the positions as they are, and run "sqsgate readers seek %s %s --to oldest"`, r.topic, r.consumer.Name)
+}
+
+// fit gives a position a time if it lacks one, or else lowers it to the first message that was written after its time.
+// Only topicd can be restored, and its write times rise with the offsets.
+func (r *Reader) fit(ctx context.Context, p Position) (Position, error) {
+	if p.Next == 0 {
+		return p, nil
+	}
+	source := topicapi.SourceOf(r.topics, r.topic, p.Partition)
+	end, err := source.End(ctx)
+	read := func(offset int64) (m topicapi.Message, found bool) {
+		if err == nil {
+			m, found, err = source.At(ctx, offset)
+		}
+		return m, found && m.Offset == offset
+	}
+	isLater := func(offset int) bool {
+		m, found := read(int64(offset))
+		return found && m.WriteTime > p.WrittenAt.UnixMilli()
+	}
+
+	switch {
+	case err != nil:
+	case !p.hasTime() && p.Next > end:
+		err = fmt.Errorf("%w: partition %d has the position %d without a time, but ends at %d; if the topic was recreated, delete the positions without a time; "+
+			"after a restore of the server, lower them to the ends that their partitions have in the backup", ErrPosition, p.Partition, p.Next, end)
+	case !p.hasTime():
+		p.WrittenAt = time.Now().Truncate(time.Millisecond) // A removed message is older.
+		if m, found := read(p.Next - 1); found {
+			p.WrittenAt = time.UnixMilli(m.WriteTime)
+		}
+	case p.Next > end || isLater(int(p.Next-1)):
+		p.Next = int64(sort.Search(int(min(p.Next, end)), isLater))
+		if err == nil {
+			r.warn("the server was restored; reading on after the last handled message that it still has", slog.Int64("partition", p.Partition), slog.Int64("position", p.Next))
+		}
+	}
+	return p, err
+}
+
+// movePosition loads a partition's position, and stores what move makes of it.
+func (r *Reader) movePosition(ctx context.Context, partition int64, move func(context.Context, Position) (Position, error)) (Position, error) {
+	unbound, err := r.load(ctx, partition, "") // It comes first, because another Reader clears it last.
+	stored, err2 := r.load(ctx, partition, r.topicID)
+	if err := cmp.Or(err, err2); err != nil {
+		return stored, err
+	}
+
+	to := stored
+	binds := stored.Next == 0 && unbound.Next > 0
+	if binds {
+		to.Next = unbound.Next
+		to.WrittenAt = unbound.WrittenAt
+	}
+	to, err = move(ctx, to)
+	if err == nil && (to.Next != stored.Next || (to.Next > 0 && !to.WrittenAt.Equal(stored.WrittenAt))) {
+		err = r.positions.Store(ctx, stored, to)
+	}
+	if err == nil && binds {
+		err = r.positions.Store(ctx, unbound, Position{Topic: r.topic, Consumer: r.consumer.Name, Partition: partition})
+	}
+	return to, err
+}
+
+func (r *Reader) load(ctx context.Context, partition int64, topicID string) (Position, error) {
+	p := Position{Topic: r.topic, TopicID: topicID, Consumer: r.consumer.Name, Partition: partition}
+	if err := r.positions.Load(ctx, &p); err != nil {
+		return p, fmt.Errorf("loading the position of partition %d: %w", partition, err)
+	}
+	return p, nil
+}
