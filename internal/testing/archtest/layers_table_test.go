@@ -100,7 +100,7 @@ var layers = []layer{
 	{"topicclient", []string{"codec/groupid", "codec/limits", "partition", "partition/meter", "partition/sessions", "codec", "internal/clock", "internal/repeats", "internal/retry", "internal/ydb"}, "for programs that use the Topic API; no server package imports it"},
 	{"worker/metrics", []string{"worker"}, "keeps Prometheus out of the library"},
 	{"topicclient/metrics", []string{"topicclient"}, "keeps Prometheus out of the library"},
-	{"topicclient/pgsink", []string{"topicclient", "codec", "internal/retry"}, "keeps PostgreSQL out of the library"},
+	{"topicclient/pgsink", []string{"topicclient", "internal/retry"}, "keeps PostgreSQL out of the library"},
 
 	{"internal/audit", nil, "a leaf"},
 	{"internal/certs", []string{"internal/textfile"}, "reads and reloads certificates"},
@@ -125,6 +125,7 @@ var layers = []layer{
 	{"internal/testing/testgateway", []string{"gateway", "gateway/catalog", "partition", "codec", "topicd", "internal/testing/testcheck", "internal/testing/testpipe", "internal/testing/testserver", "internal/testing/testsize"}, "only for the tests of the client libraries"},
 	{"internal/testing/testpipe", nil, "a leaf"},
 	{"internal/testing/testport", []string{"internal/testing/testcheck"}, "only for tests"},
+	{"internal/testing/testpostgres", []string{"internal/testing/testcheck", "internal/testing/testport"}, "only for tests"},
 	{"internal/testing/testserver", []string{"codec", "topicd", "internal/testing/testcheck", "internal/testing/testsize", "internal/ydb", "internal/ydb/inprocess"}, "only for tests"},
 	{"internal/testing/testsize", []string{"internal/testing/testcheck"}, "only for tests"},
 	{"internal/testing/topictest", nil, "the conformance suite of a topic server"},

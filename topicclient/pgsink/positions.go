@@ -1,0 +1,61 @@
+package pgsink
+
+import (
+	"context"
+	"errors"
+
+	"github.com/jackc/pgx/v5"
+
+	"sqsgate/topicclient"
+)
+
+// Follow lets the stopped sink pass the messages that an operator has skipped. See [topicclient.Follow].
+func (s *Sink) Follow(ctx context.Context) error {
+	if err := s.transact(ctx, createTables); err != nil {
+		return err
+	}
+	return topicclient.Follow(ctx, s.opts.Reader)
+}
+
+// Rewind lets the stopped sink store messages again, after a seek back. It forgets their rejects. See [topicclient.Rewind].
+func (s *Sink) Rewind(ctx context.Context) error {
+	if err := topicclient.Rewind(ctx, s.opts.Reader); err != nil {
+		return err
+	}
+	_, err := s.opts.Pool.Exec(ctx, `DELETE FROM sqsgate_rejects r USING sqsgate_positions p
+		WHERE (r.topic, r.topic_id, r.consumer, r.partition) = (p.topic, p.topic_id, p.consumer, p.partition)
+		AND r.topic = $1 AND r.consumer = $2 AND r.message_offset >= p.next`, s.opts.Reader.Topic, s.opts.Reader.Consumer)
+	return err
+}
+
+func (s *Sink) loadPosition(ctx context.Context, p *topicclient.Position) error {
+	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
+	defer cancel()
+	err := s.opts.Pool.QueryRow(ctx, "SELECT next, written_at FROM sqsgate_positions WHERE (topic, topic_id, consumer, partition) = ($1, $2, $3, $4)",
+		p.Topic, p.TopicID, p.Consumer, p.Partition).Scan(&p.Next, &p.WrittenAt)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return nil
+	}
+	return err
+}
+
+func (s *Sink) storePosition(ctx context.Context, from, to topicclient.Position) error {
+	return s.transact(ctx, func(ctx context.Context, tx pgx.Tx) error {
+		_, err := movePosition(ctx, tx, from, to)
+		return err
+	})
+}
+
+// movePosition returns the ID of the position's row. It inserts only a first position, because a restore may have removed others.
+func movePosition(ctx context.Context, tx pgx.Tx, from, to topicclient.Position) (id int64, err error) {
+	err = tx.QueryRow(ctx, `INSERT INTO sqsgate_positions AS p (topic, topic_id, consumer, partition, next, written_at)
+		SELECT $1, $2, $3, $4, $5, $6 WHERE $7::bigint = 0 OR EXISTS
+			(SELECT FROM sqsgate_positions WHERE topic = $1 AND topic_id = $2 AND consumer = $3 AND partition = $4)
+		ON CONFLICT (topic, topic_id, consumer, partition) DO UPDATE SET next = $5, written_at = $6, updated_at = now()
+		WHERE p.next = $7 AND p.written_at = $8 RETURNING id`,
+		to.Topic, to.TopicID, to.Consumer, to.Partition, to.Next, to.WrittenAt, from.Next, from.WrittenAt).Scan(&id)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return 0, errors.New("another instance has moved the position")
+	}
+	return id, err
+}
