@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -32,10 +33,32 @@ func TestBilling(t *testing.T) {
 	outage, err := time.ParseDuration(setting)
 	testcheck.Must(t, err)
 
-	b := newBilling(t)
-	b.awaitReader()
+	program := filepath.Join(t.TempDir(), "billing")
+	if out, err := exec.CommandContext(t.Context(), "go", "-C", "../examples", "build", "-o", program, "./billing").CombinedOutput(); err != nil {
+		t.Fatalf("building the example: %v\n%s", err, out)
+	}
+	for name, topicFlags := range map[string][]string{"cloud": {"--topicd-profile", "cloud", clockOffset}, "no profile": {clockOffset}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := newBilling(t, program, topicFlags)
+			b.expectInvalidLinesRejected()
+			b.surviveFaults(outage)
+			b.restoreDatabase()
+			b.restoreServer()
+			b.recreateQueue()
+			b.skipEvent()
+		})
+	}
+}
+
+// surviveFaults runs all sinks through the faults that need no operator, and repairs the bad events.
+func (b *billing) surviveFaults(outage time.Duration) {
+	for _, sink := range billingSinks {
+		b.startSink(sink)
+	}
 	stopSending := b.sendSteadily()
 	b.awaitStored("the start", 100)
+	b.expectConnected()
 
 	b.split()
 	b.awaitStored("the split", 100)
@@ -59,32 +82,31 @@ func TestBilling(t *testing.T) {
 	b.repairAndRedrive()
 	stopSending()
 	b.awaitStored("the redrive", 0)
-	b.stop()
+	b.finishCharges()
+	b.finishLedgers()
+}
 
-	if strings.Contains(b.log.String(), "skipping the copy") {
-		t.Error("the reader has passed a redriven copy to its handler")
+// expectInvalidLinesRejected checks that the producer passes blank lines, and stops at an event without a number.
+func (b *billing) expectInvalidLinesRejected() {
+	for _, line := range []string{`{"customer": "c"}`, `{"customer": "c", "number": null}`, `{"number": 1}`, `{`} {
+		producer := b.command("produce", "")
+		producer.Stdin = strings.NewReader("\n \n" + line + "\n")
+		if out, err := producer.CombinedOutput(); err == nil || !strings.Contains(string(out), "sent 0") || !strings.Contains(string(out), "line 3") {
+			b.t.Errorf("producing %s: got %v and %q, want an error for line 3", line, err, out)
+		}
 	}
-	b.expectNoRepetitions("ledger")
-	b.expectOrder("ledger", b.arrivals("ledger"))
-	b.expectOrder("charges", without(b.pg.query("SELECT customer || '/' || number FROM charges ORDER BY id"), b.bad))
 }
 
-// awaitReader waits until the ledger has added its consumer, which is then older than every event.
-func (b *billing) awaitReader() {
-	testcheck.EventuallySucceeds(b.t, time.Minute, "the ledger's consumer", func() error {
-		_, err := b.topics.Topic().DescribeTopicConsumer(b.t.Context(), billingQueue, "ledger")
-		return err
-	})
-}
-
-// split lowers the threshold to 1% of the write speed, because under this profile only load splits a partition.
+// split lowers the threshold to 1% of the write speed, because under a profile only load splits a partition.
 func (b *billing) split() {
-	testcheck.Must(b.t, b.topics.Topic().Alter(b.t.Context(), billingQueue,
+	topics := (&Deployment{last: b.topicd.addr}).YDB(b.t)
+	before := len(b.reader("ledger").Partitions) // Each split adds two, and one more active partition.
+	testcheck.Must(b.t, topics.Topic().Alter(b.t.Context(), billingQueue,
 		topicoptions.AlterWithAutoPartitioningWriteSpeedUpUtilizationPercent(1),
 		topicoptions.AlterWithAutoPartitioningWriteSpeedStabilizationWindow(2*time.Second),
 		topicoptions.AlterWithAutoPartitioningStrategy(topictypes.AutoPartitioningStrategyScaleUp),
-		topicoptions.AlterWithMaxActivePartitions(4)))
-	testcheck.Eventually(b.t, 2*time.Minute, "a split", func() bool { return partitions(b.t.Context(), b.t, b.topics, billingQueue) > 1 })
+		topicoptions.AlterWithMaxActivePartitions(int64(before/2+2))))
+	testcheck.Eventually(b.t, 2*time.Minute, "a split", func() bool { return len(b.reader("ledger").Partitions) > before })
 }
 
 // deploy replaces all instances gracefully, one of each sink at a time.
@@ -110,7 +132,7 @@ func (b *billing) killOneOfEach() {
 
 // stopDatabaseFor returns the events of a burst in the outage, which has about three of each quiet customer.
 func (b *billing) stopDatabaseFor(outage time.Duration) (burst []string) {
-	b.pg.stop()
+	b.pg.Stop()
 	testcheck.Eventually(b.t, time.Minute, "the worker logs its wait", func() bool { return strings.Contains(b.log.String(), "cannot work now") })
 	end := time.Now().Add(outage)
 
@@ -123,50 +145,46 @@ func (b *billing) stopDatabaseFor(outage time.Duration) (burst []string) {
 	}
 
 	pass(b.t, time.Until(end))
-	b.pg.start()
+	b.pg.Start()
 	return burst
 }
 
 // repairAndRedrive follows the page.
 func (b *billing) repairAndRedrive() {
-	b.pg.query("INSERT INTO products VALUES ('support'); ALTER TABLE charges ALTER cents TYPE bigint; ALTER TABLE ledger ALTER cents TYPE bigint")
+	b.pg.Query("INSERT INTO products VALUES ('support')")
+	for _, table := range billingSinks {
+		b.pg.Query("ALTER TABLE " + table + " ALTER cents TYPE bigint")
+	}
 	if out := b.sqsgate("messages", "redrive", billingDeadLetters, "--all", "--yes"); !strings.Contains(out, "Moved 9 messages") {
 		b.t.Errorf("the redrive has printed %q, want nine moved messages", out)
 	}
 	b.await("the dead letters", func() []string { return without(b.bad, b.arrivals("charges")) })
-}
 
-// stop ends all programs gracefully, once the queue is empty and the ledger has passed the redriven copies.
-func (b *billing) stop() {
-	testcheck.Must(b.t, b.input.Close())
-	<-b.producer.exited
-	testcheck.Must(b.t, b.producer.err)
-
-	testcheck.Eventually(b.t, 2*time.Minute, "both sinks have finished", func() bool {
-		return b.messagesIn(billingQueue) == "0 0" && allCommitted(b.t, b.topics, billingQueue, "ledger")
-	})
-	for _, p := range slices.Concat(b.sinks["charges"], b.sinks["ledger"]) {
-		testcheck.Must(b.t, p.stopWithin(time.Minute))
-	}
-
-	if left := b.messagesIn(billingDeadLetters); left != "0 0" {
-		b.t.Errorf("the dead-letter queue has %s visible and in-flight messages, want none", left)
-	}
-	b.expectEvents("the rejected events", b.rejected(), b.bad)
-}
-
-// expectNoWarnings allows only a gateway's notice, when it creates its own topics, that this profile limits their write speed.
-func (b *billing) expectNoWarnings() {
-	warning := regexp.MustCompile(`.*\b(WARN|ERROR)\b.*`)
-	for _, line := range warning.FindAllString(b.log.String()+b.fleet.log.String(), 10) {
-		if !strings.Contains(line, "using fallback settings") {
-			b.t.Errorf("before the first fault, a program has logged: %s", line)
+	for _, name := range billingLedgers {
+		if out := b.succeed(b.command("retry", name)); !strings.Contains(out, "stored 9 events; 0 are still bad") {
+			b.t.Errorf("the retry of %s has printed %q, want nine stored events", name, out)
 		}
 	}
 }
 
+// finishCharges stops the worker once the queue is empty, and checks every event.
+func (b *billing) finishCharges() {
+	testcheck.Eventually(b.t, 2*time.Minute, "the queue is empty", func() bool { return b.messagesIn(billingQueue) == "0 0" })
+	b.stopSink("charges")
+	if left := b.messagesIn(billingDeadLetters); left != "0 0" {
+		b.t.Errorf("the dead-letter queue has %s visible and in-flight messages, want none", left)
+	}
+	b.expectOrder("charges", without(b.pg.Query("SELECT customer || '/' || number FROM charges ORDER BY id"), b.bad))
+}
+
+func (b *billing) expectNoWarnings() {
+	for _, line := range regexp.MustCompile(`.*\b(WARN|ERROR)\b.*`).FindAllString(b.log.String()+b.fleet.log.String(), 10) {
+		b.t.Errorf("before the first fault, a program has logged: %s", line)
+	}
+}
+
 func (b *billing) expectNoRepetitions(sink string) {
-	if repeated := b.pg.query("SELECT event FROM arrivals WHERE sink = '" + sink + "' GROUP BY event HAVING count(*) > 1"); len(repeated) > 0 {
+	if repeated := b.pg.Query("SELECT event FROM arrivals WHERE sink = '" + sink + "' GROUP BY event HAVING count(*) > 1"); len(repeated) > 0 {
 		b.t.Errorf("%s has inserted %d events again, such as %s", sink, len(repeated), repeated[0])
 	}
 }
@@ -181,7 +199,7 @@ func (b *billing) expectOrder(sink string, stored []string) {
 		}
 		return numbers
 	}
-	if diff := cmp.Diff(byCustomer(b.sent()), byCustomer(stored)); diff != "" {
+	if diff := cmp.Diff(byCustomer(b.owed(sink, b.sent())), byCustomer(stored)); diff != "" {
 		b.t.Errorf("the events of each customer in %s (-want +got):\n%s", sink, diff)
 	}
 }
@@ -193,8 +211,8 @@ func (b *billing) expectFullBatches(backlog []string) {
 	for _, sink := range billingSinks {
 		rows := fmt.Sprintf(` FROM (SELECT *, count(*) OVER (PARTITION BY batch) AS size FROM arrivals WHERE sink = '%s') AS sized
 			WHERE event = ANY('{%s}')`, sink, strings.Join(backlog, ","))
-		median := b.pg.number("SELECT percentile_disc(0.5) WITHIN GROUP (ORDER BY size)" + rows)
-		perSecond := len(backlog) / b.pg.number("SELECT 1 + extract(epoch FROM max(at) - min(at))::int"+rows)
+		median := b.pg.Number("SELECT percentile_disc(0.5) WITHIN GROUP (ORDER BY size)" + rows)
+		perSecond := len(backlog) / b.pg.Number("SELECT 1 + extract(epoch FROM max(at) - min(at))::int"+rows)
 
 		b.t.Logf("%s has stored %d events of the backlog per second, in batches of %d", sink, perSecond, median)
 		if want := min(bulkSize, max(perSecond/5, 10)); median < want {
@@ -204,8 +222,10 @@ func (b *billing) expectFullBatches(backlog []string) {
 }
 
 func (b *billing) expectBadRowsSetAside() {
-	b.await("the ledger's bad rows", func() []string { return without(b.bad, b.rejected()) })
-	b.expectEvents("the rejected events", b.rejected(), b.bad)
+	for _, name := range billingLedgers {
+		b.await("the bad rows of "+name, func() []string { return without(b.bad, b.rejected(name)) })
+		b.expectEvents("the rejected events of "+name, b.rejected(name), b.bad)
+	}
 
 	b.await("the worker's bad rows", func() []string { return without(b.bad, b.deadLetters()) })
 	b.expectEvents("the dead letters", b.deadLetters(), b.bad)
@@ -217,8 +237,9 @@ func (b *billing) expectEvents(what string, got, want []string) {
 	}
 }
 
-func (b *billing) rejected() []string {
-	return b.pg.query("SELECT customer || '/' || number FROM rejected, jsonb_to_record(convert_from(body, 'UTF8')::jsonb) AS e(customer text, number int)")
+func (b *billing) rejected(ledger string) []string {
+	return b.pg.Query(`SELECT customer || '/' || number FROM sqsgate_rejects,
+		jsonb_to_record(convert_from(body, 'UTF8')::jsonb) AS e(customer text, number int) WHERE consumer = '` + ledger + "'")
 }
 
 func (b *billing) deadLetters() (events []string) {
@@ -232,11 +253,20 @@ func (b *billing) deadLetters() (events []string) {
 // sqsgate runs a command against a gateway's admin port.
 func (b *billing) sqsgate(args ...string) string {
 	b.t.Helper()
-	out, err := exec.CommandContext(b.t.Context(), binary, append(args, "--admin", b.gateways()[0].addr.Admin)...).CombinedOutput()
+	out, err := b.trySqsgate(args...)
 	if err != nil {
 		b.t.Fatalf("sqsgate %s: %v\n%s", args, err, out)
 	}
-	return string(out)
+	return out
+}
+
+func (b *billing) trySqsgate(args ...string) (string, error) {
+	out, err := exec.CommandContext(b.t.Context(), binary, append(args, "--admin", b.gateways()[0].addr.Admin)...).CombinedOutput()
+	return string(out), err
+}
+
+func (b *billing) client() *sqs.Client {
+	return b.fleet.client(b.gateways()[0].addr.SQS, &http.Transport{DisableKeepAlives: true})
 }
 
 func (b *billing) queueURL(name string) *string {
@@ -245,7 +275,7 @@ func (b *billing) queueURL(name string) *string {
 
 // messagesIn returns the numbers of visible and in-flight messages.
 func (b *billing) messagesIn(queue string) string {
-	out, err := b.fleet.client(b.gateways()[0].addr.SQS, &http.Transport{DisableKeepAlives: true}).GetQueueAttributes(b.t.Context(), &sqs.GetQueueAttributesInput{
+	out, err := b.client().GetQueueAttributes(b.t.Context(), &sqs.GetQueueAttributesInput{
 		QueueUrl: b.queueURL(queue), AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
 	})
 	testcheck.Must(b.t, err)

@@ -19,83 +19,98 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-sdk/v3"
-
 	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testpostgres"
 )
 
 const (
 	billingQueue       = "billing.fifo"
 	billingDeadLetters = "billing-dlq.fifo"
-	billingCustomers   = 1000
+	billingCustomers   = 1000 // of the producer
+	relayCustomers     = 20   // They follow those of the producer.
 )
 
-// billingSinks are the commands of the example's sinks, and also their tables.
-var billingSinks = []string{"charges", "ledger"}
+// The sinks have the names of their tables. The two ledgers use package pgsink.
+var (
+	billingLedgers = []string{"ledger", "audit"}
+	billingSinks   = append([]string{"charges"}, billingLedgers...)
+)
 
-// recordArrivals lets the test see every committed insert, including those that a unique key has ignored.
+// recordArrivals adds the second ledger, and lets the test see every committed insert, including those that a unique key has ignored.
 const recordArrivals = `
+CREATE TABLE audit (LIKE ledger INCLUDING ALL, FOREIGN KEY (product) REFERENCES products);
 CREATE TABLE arrivals (id serial, sink text, event text, batch xid8 DEFAULT pg_current_xact_id(), at timestamptz DEFAULT now());
 CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS
 	'BEGIN INSERT INTO arrivals (sink, event) VALUES (TG_TABLE_NAME, NEW.customer || chr(47) || NEW.number); RETURN NEW; END';
 CREATE TRIGGER note BEFORE INSERT ON charges FOR EACH ROW EXECUTE FUNCTION note();
+CREATE TRIGGER note BEFORE INSERT ON audit FOR EACH ROW EXECUTE FUNCTION note();
 CREATE TRIGGER note BEFORE INSERT ON ledger FOR EACH ROW EXECUTE FUNCTION note();`
 
 // billing is the programs of examples/billing, with two gateways behind a load balancer, and PostgreSQL.
 type billing struct {
-	t        *testing.T
-	program  string
-	pg       *postgres
-	fleet    *fleet
-	topics   *ydb.Driver
-	balancer string // URL
-	log      tail   // of the example's programs
-	sinks    map[string][]*proc
-	producer *proc
+	t          *testing.T
+	program    string
+	pg         *testpostgres.Server
+	topicd     *proc
+	topicFlags []string
+	dataDir    string
+	fleet      *fleet
+	balancer   string             // URL
+	log        tail               // of the example's programs
+	sinks      map[string][]*proc // those that run
+	skipped    []string           // the events that an operator has let "ledger" pass
+	producer   *proc
+
+	inputMu sync.Mutex // keeps the events in order
+	input   io.WriteCloser
 
 	mu      sync.Mutex // guards what follows
-	input   io.WriteCloser
 	random  *rand.Rand
-	numbers [billingCustomers]int // of each customer's last event
-	good    []string              // as in "c17/3", in the order of sending
+	numbers [billingCustomers + relayCustomers]int // of each customer's last event
+	good    []string                               // as in "c17/3", in the order of sending
 	bad     []string
 }
 
-func newBilling(t *testing.T) *billing {
-	b := &billing{t: t, program: filepath.Join(t.TempDir(), "billing"), sinks: map[string][]*proc{}, random: rand.New(rand.NewPCG(1, 2))}
-	if out, err := exec.CommandContext(t.Context(), "go", "-C", "../examples", "build", "-o", b.program, "./billing").CombinedOutput(); err != nil {
-		t.Fatalf("building the example: %v\n%s", err, out)
+func newBilling(t *testing.T, program string, topicFlags []string) *billing {
+	b := &billing{
+		t: t, program: program, pg: testpostgres.New(t), topicFlags: topicFlags, dataDir: filepath.Join(t.TempDir(), "data"),
+		fleet: &fleet{t: t, procs: map[string]*proc{}}, sinks: map[string][]*proc{}, random: rand.New(rand.NewPCG(1, 2)),
 	}
-
-	b.pg = newPostgres(t)
 	schema, err := os.ReadFile("../examples/billing/schema.sql")
 	testcheck.Must(t, err)
-	b.pg.query(string(schema) + recordArrivals)
+	b.pg.Query(string(schema) + recordArrivals)
 
-	t.Setenv("SQSGATE_E2E_PROFILE", "cloud")
-	var topicAddress string
-	b.fleet, topicAddress = newEmptyFleet(t)
-	b.topics = (&Deployment{last: addresses{Topic: topicAddress}}).YDB(t)
+	b.startServer(ownLoopback() + ":0")
+	t.Cleanup(func() {
+		for _, p := range append(b.gateways(), b.topicd) {
+			p.kill()
+		}
+		if t.Failed() {
+			t.Logf("the servers' log:\n%s\nthe example's log:\n%s", &b.fleet.log, &b.log)
+		}
+	})
 	b.fleet.with = []string{"--config", "../examples/billing/sqsgate.yaml"}
 	b.fleet.start("a")
 	b.fleet.start("b")
 	b.fleet.agree(2)
 	b.startBalancer()
 
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("the example's log:\n%s", &b.log)
-		}
-	})
-	for _, sink := range billingSinks {
-		b.sinks[sink] = []*proc{b.start(b.command(sink)), b.start(b.command(sink))}
-	}
-
-	producer := b.command("produce")
+	producer := b.command("produce", "")
 	b.input, err = producer.StdinPipe()
 	testcheck.Must(t, err)
 	b.producer = b.start(producer)
 	return b
+}
+
+func (b *billing) startServer(address string) {
+	b.topicd = launch(b.t, "topicd", &b.fleet.log, append([]string{"topicd", "--data-dir", b.dataDir, "--topic-listen", address}, b.topicFlags...)...)
+	b.fleet.dsn = "grpc://" + b.topicd.addr.Topic + "/local"
+}
+
+func (b *billing) stopGateways() {
+	for _, p := range b.gateways() {
+		testcheck.Must(b.t, b.fleet.take(p.name).stopWithin(handOffTimeout))
+	}
 }
 
 // gateways returns those that are running.
@@ -107,8 +122,10 @@ func (b *billing) gateways() []*proc {
 func (b *billing) startBalancer() {
 	server := httptest.NewServer(&httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
-			gateways := b.gateways()
-			r.SetURL(&url.URL{Scheme: "http", Host: gateways[rand.IntN(len(gateways))].addr.SQS})
+			r.Out.URL.Host = "" // The request fails if no gateway runs.
+			if gateways := b.gateways(); len(gateways) > 0 {
+				r.SetURL(&url.URL{Scheme: "http", Host: gateways[rand.IntN(len(gateways))].addr.SQS})
+			}
 		},
 		Transport:    &http.Transport{MaxIdleConnsPerHost: 300},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
@@ -117,9 +134,9 @@ func (b *billing) startBalancer() {
 	b.balancer = server.URL
 }
 
-func (b *billing) command(name string) *exec.Cmd {
-	cmd := exec.Command(b.program, "-ydb", b.fleet.dsn, name)
-	cmd.Env = append(os.Environ(), "DATABASE_URL="+b.pg.url, "AWS_ENDPOINT_URL="+b.balancer,
+func (b *billing) command(name, ledger string) *exec.Cmd {
+	cmd := exec.Command(b.program, "-ydb", b.fleet.dsn, "-ledger", ledger, name)
+	cmd.Env = append(os.Environ(), "DATABASE_URL="+b.pg.URL, "AWS_ENDPOINT_URL="+b.balancer,
 		"AWS_ACCESS_KEY_ID=any", "AWS_SECRET_ACCESS_KEY=any", "AWS_REGION=us-east-1")
 	endWithTests(cmd)
 	return cmd
@@ -132,17 +149,43 @@ func (b *billing) start(cmd *exec.Cmd) *proc {
 	return p
 }
 
+func (b *billing) startInstance(sink string) *proc {
+	if sink == "charges" {
+		return b.start(b.command(sink, ""))
+	}
+	return b.start(b.command("ledger", sink))
+}
+
+func (b *billing) startSink(sink string) {
+	b.sinks[sink] = []*proc{b.startInstance(sink), b.startInstance(sink)}
+}
+
+// stopSink ends all instances gracefully.
+func (b *billing) stopSink(sink string) {
+	for _, p := range b.sinks[sink] {
+		testcheck.Must(b.t, p.stopWithin(time.Minute))
+	}
+	delete(b.sinks, sink)
+}
+
 // replace ends an instance of a sink, and starts a new one in its place.
 func (b *billing) replace(sink string, instance int, end func(*proc)) {
 	end(b.sinks[sink][instance])
-	b.sinks[sink][instance] = b.start(b.command(sink))
+	b.sinks[sink][instance] = b.startInstance(sink)
 }
 
 // sendSteadily sends 50 events per second until stop is called. The first customer has every tenth, the second every
-// fiftieth, and all the others share the rest.
+// fiftieth, and all the others share the rest. The relay adds ten.
 func (b *billing) sendSteadily() (stop func()) {
 	ctx, cancel := context.WithCancel(b.t.Context())
 	var sending sync.WaitGroup
+	relay := b.openRelay()
+	sending.Go(func() {
+		defer relay.close()
+		for ticks := time.Tick(500 * time.Millisecond); ctx.Err() == nil; <-ticks {
+			relay.write(5)
+		}
+	})
 	sending.Go(func() {
 		ticks := time.Tick(20 * time.Millisecond)
 		for i := 0; ctx.Err() == nil; i++ {
@@ -174,24 +217,40 @@ func (b *billing) sendGood(customer int) string { return b.send(&b.good, custome
 // sendBad sends three events that the database rejects until it is repaired. One is the busiest customer's.
 func (b *billing) sendBad() {
 	b.send(&b.bad, 0, "support", 100)
-	b.send(&b.bad, b.random.IntN(billingCustomers), "support", 100)
-	b.send(&b.bad, b.random.IntN(billingCustomers), "storage", 1<<40)
+	b.send(&b.bad, rand.IntN(billingCustomers), "support", 100)
+	b.send(&b.bad, rand.IntN(billingCustomers), "storage", 1<<40)
 }
 
-// send gives the producer a customer's next event, and adds that to list. The note makes the traffic enough for a split.
-func (b *billing) send(list *[]string, customer int, product string, cents int64) (event string) {
+// send gives the producer a customer's next event, and adds that to list.
+func (b *billing) send(list *[]string, customer int, product string, cents int64) string {
+	b.inputMu.Lock()
+	defer b.inputMu.Unlock()
 	b.mu.Lock()
-	defer b.mu.Unlock()
+	_, event, body := b.nextEvent(list, customer, product, cents)
+	b.mu.Unlock()
 
-	b.numbers[customer]++
-	event = fmt.Sprintf("c%d/%d", customer, b.numbers[customer])
-	*list = append(*list, event)
-	_, err := fmt.Fprintf(b.input, `{"customer": "c%d", "number": %d, "product": %q, "cents": %d, "note": "%0500d"}`+"\n",
-		customer, b.numbers[customer], product, cents, 0)
-	if err != nil && b.t.Context().Err() == nil {
+	if _, err := fmt.Fprintln(b.input, body); err != nil && b.t.Context().Err() == nil {
 		b.t.Errorf("writing to the producer: %v", err)
 	}
 	return event
+}
+
+// nextEvent adds a customer's next event to list. The note makes the traffic enough for a split. The mutex is held.
+func (b *billing) nextEvent(list *[]string, customer int, product string, cents int64) (name, event, body string) {
+	b.numbers[customer]++
+	name = fmt.Sprint("c", customer)
+	event = fmt.Sprint(name, "/", b.numbers[customer])
+	*list = append(*list, event)
+	body = fmt.Sprintf(`{"customer": %q, "number": %d, "product": %q, "cents": %d, "note": "%0500d"}`, name, b.numbers[customer], product, cents, 0)
+	return name, event, body
+}
+
+// owed returns the events that a sink must store.
+func (b *billing) owed(sink string, events []string) []string {
+	if sink == "ledger" {
+		return without(events, b.skipped)
+	}
+	return events
 }
 
 // sent returns the good events so far.
@@ -203,7 +262,7 @@ func (b *billing) sent() []string {
 
 // arrivals returns the events of a sink's committed inserts, in their order.
 func (b *billing) arrivals(sink string) []string {
-	return b.pg.query("SELECT event FROM arrivals WHERE sink = '" + sink + "' ORDER BY id")
+	return b.pg.Query("SELECT event FROM arrivals WHERE sink = '" + sink + "' ORDER BY id")
 }
 
 // await waits until missing returns no events. It fails only if their number stops falling, so a slow machine passes.
@@ -226,7 +285,7 @@ func (b *billing) await(what string, missing func() []string) {
 	b.t.Logf("%s: waited %.1f s", what, time.Since(began).Seconds())
 }
 
-// awaitStored waits until both sinks have stored the good events so far, and count further ones.
+// awaitStored waits until the running sinks have stored the good events so far, and count further ones.
 func (b *billing) awaitStored(when string, further int) {
 	b.t.Helper()
 	count := len(b.sent()) + further
@@ -235,11 +294,11 @@ func (b *billing) awaitStored(when string, further int) {
 	b.await(when, b.unstored(b.sent()))
 }
 
-// unstored returns a function that lists the events which a sink still lacks.
+// unstored returns a function that lists the events which a running sink still lacks.
 func (b *billing) unstored(events []string) func() []string {
 	return func() (missing []string) {
-		for _, sink := range billingSinks {
-			missing = append(missing, without(events, b.arrivals(sink))...)
+		for sink := range b.sinks {
+			missing = append(missing, without(b.owed(sink, events), b.arrivals(sink))...)
 		}
 		return missing
 	}

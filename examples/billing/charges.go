@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"sqsgate/topicclient/pgsink"
 	"sqsgate/worker"
 )
 
@@ -36,7 +37,7 @@ func (c charges) store(ctx context.Context, batch []worker.Message) []worker.Out
 	switch {
 	case err == nil:
 		return slices.Repeat([]worker.Outcome{worker.Ack()}, len(batch))
-	case !isBadRow(err):
+	case !pgsink.IsBadRow(err):
 		return slices.Repeat([]worker.Outcome{worker.Wait(err)}, len(batch))
 	case len(batch) == 1:
 		slog.Warn("bad event", "message_id", batch[0].ID, "error", err)

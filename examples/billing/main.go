@@ -2,7 +2,10 @@
 //
 //	billing produce   sends each line of its input to the queue billing.fifo
 //	billing charges   stores the queue's events in PostgreSQL with package worker
-//	billing ledger    stores them exactly once with package topicclient
+//	billing ledger    stores them exactly once with package pgsink
+//	billing retry     stores the ledger's rejected events, after a repair
+//	billing follow    lets the stopped ledger pass the events that an operator has skipped
+//	billing rewind    lets it store events again, after a seek back
 //
 // AWS_ENDPOINT_URL names the gateway, and DATABASE_URL names a database with the tables of schema.sql.
 package main
@@ -29,15 +32,16 @@ const queue = "billing.fifo"
 
 func main() {
 	topicAPI := flag.String("ydb", "grpc://127.0.0.1:2136/local", "address and database of the Topic API")
+	ledger := flag.String("ledger", "ledger", "name of the ledger's table and consumer")
 	flag.Parse()
 
-	if err := run(flag.Arg(0), *topicAPI); err != nil {
+	if err := run(flag.Arg(0), *topicAPI, *ledger); err != nil {
 		fmt.Fprintln(os.Stderr, "billing:", err)
 		os.Exit(1)
 	}
 }
 
-func run(command, topicAPI string) error {
+func run(command, topicAPI, ledger string) error {
 	switch command {
 	case "produce":
 		client, err := newClient(context.Background())
@@ -45,14 +49,14 @@ func run(command, topicAPI string) error {
 			return err
 		}
 		return produce(context.Background(), client, os.Stdin)
-	case "charges", "ledger":
-		return runSink(command, topicAPI)
+	case "charges", "ledger", "retry", "follow", "rewind":
+		return runSink(command, topicAPI, ledger)
 	}
-	return errors.New("the command must be produce, charges or ledger")
+	return errors.New("the command must be produce, charges, ledger, retry, follow or rewind")
 }
 
 // runSink returns after a signal, once the running batches are stored.
-func runSink(name, topicAPI string) error {
+func runSink(command, topicAPI, ledger string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 
@@ -62,7 +66,7 @@ func runSink(name, topicAPI string) error {
 	}
 	defer db.Close()
 
-	if name == "charges" {
+	if command == "charges" {
 		client, err := newClient(ctx)
 		if err != nil {
 			return err
@@ -75,7 +79,7 @@ func runSink(name, topicAPI string) error {
 		return fmt.Errorf("connecting to the Topic API: %w", err)
 	}
 	defer driver.Close(context.WithoutCancel(ctx))
-	return ledger{db}.run(ctx, driver)
+	return runLedger(ctx, command, ledger, db, driver)
 }
 
 func newClient(ctx context.Context) (*sqs.Client, error) {

@@ -2,10 +2,9 @@ package main
 
 import (
 	"context"
-	"errors"
-	"slices"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
@@ -19,16 +18,9 @@ type executor interface {
 
 // insert stores all events in their order, or none. PostgreSQL parses them, so it also rejects invalid JSON.
 func insert(ctx context.Context, db executor, table string, events []string) error {
-	_, err := db.Exec(ctx, `INSERT INTO `+table+` (customer, number, product, cents)
+	_, err := db.Exec(ctx, `INSERT INTO `+pgx.Identifier{table}.Sanitize()+` (customer, number, product, cents)
 		SELECT e.* FROM unnest($1::text[]) WITH ORDINALITY AS batch(body, place),
 			jsonb_to_record(body::jsonb) AS e(customer text, number bigint, product text, cents bigint)
 		ORDER BY place ON CONFLICT DO NOTHING`, events)
 	return err
-}
-
-// isBadRow reports whether the data has caused err: an invalid value, a violated constraint or an exceeded limit.
-// Any other error, such as a refused connection or a missing table, would fail every row.
-func isBadRow(err error) bool {
-	rejection, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && slices.Contains([]string{"22", "23", "54"}, rejection.Code[:2])
 }
