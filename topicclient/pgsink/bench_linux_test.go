@@ -4,7 +4,9 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"os"
 	"slices"
+	"syscall"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -38,18 +40,54 @@ func BenchmarkSink(b *testing.B) {
 					}
 					f.exec("CREATE TABLE bodies (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, body text)")
 
-					var sink, bare time.Duration
+					var sink, bare cost
 					for b.Loop() {
-						batches, took := f.timeSink(partitions, load.count)
-						sink += took
-						bare += f.timeBareLoops(batches)
+						var batches [][][]topicclient.Received
+						f.measure(&sink, func() { batches = f.runSink(partitions, load.count) })
+						f.measure(&bare, func() { f.runBareLoops(batches) })
+						b.Log(len(slices.Concat(batches...)), sink, bare)
 					}
-					b.ReportMetric(float64(b.N*load.count)/sink.Seconds(), "rows/s")
-					b.ReportMetric(bare.Seconds()/sink.Seconds(), "ratio")
+					b.ReportMetric(float64(b.N*load.count)/sink.wall.Seconds(), "rows/s")
+					b.ReportMetric(bare.wall.Seconds()/sink.wall.Seconds(), "ratio")
+					b.ReportMetric(bare.database.Seconds()/sink.database.Seconds(), "db-cpu-ratio")
 				})
 			}
 		}
 	}
+}
+
+type cost struct{ wall, database, process time.Duration }
+
+// measure adds the cost of storing all rows to total.
+func (f *fixture) measure(total *cost, store func()) {
+	f.exec("TRUNCATE bodies; DROP TABLE IF EXISTS sqsgate_deduplication")
+	began, before, p := time.Now(), f.databaseCPU(), processCPU()
+	store()
+	total.wall += time.Since(began)
+	total.database += f.databaseCPU() - before
+	total.process += processCPU() - p
+}
+
+func processCPU() time.Duration {
+	var u syscall.Rusage
+	_ = syscall.Getrusage(0, &u)
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}
+
+// databaseCPU returns the CPU time of the server's processes for the pool's connections.
+func (f *fixture) databaseCPU() (total time.Duration) {
+	rows, _ := f.pool.Query(f.t.Context(), "SELECT pid FROM pg_stat_activity WHERE backend_type = 'client backend'")
+	pids, err := pgx.CollectRows(rows, pgx.RowTo[int])
+	testcheck.Must(f.t, err)
+	for _, pid := range pids {
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", pid))
+		testcheck.Must(f.t, err)
+		var used time.Duration
+		_, err = fmt.Sscan(string(text), &used)
+		testcheck.Must(f.t, err)
+		total += used
+	}
+	return total
 }
 
 func (f *fixture) fill(partition int64, count, size int, ids bool) {
@@ -81,9 +119,8 @@ func insertBodies(ctx context.Context, exec func(context.Context, string, ...any
 	return err
 }
 
-// timeSink returns the batches of each partition, and the time from the sink's start to its last insert.
-func (f *fixture) timeSink(partitions, count int) ([][][]topicclient.Received, time.Duration) {
-	f.exec("TRUNCATE bodies; DROP TABLE IF EXISTS sqsgate_deduplication")
+// runSink returns the batches of each partition.
+func (f *fixture) runSink(partitions, count int) [][][]topicclient.Received {
 	batches := make([][][]topicclient.Received, partitions)
 	var stored atomic.Int64
 	done := make(chan struct{})
@@ -96,16 +133,12 @@ func (f *fixture) timeSink(partitions, count int) ([][][]topicclient.Received, t
 		}
 		return err
 	}
-	var began time.Time
-	opts.Opened = func(*topicclient.Reader) { began = time.Now() }
 	defer f.start(opts)()
 	<-done
-	return batches, time.Since(began)
+	return batches
 }
 
-func (f *fixture) timeBareLoops(partitions [][][]topicclient.Received) time.Duration {
-	f.exec("TRUNCATE bodies")
-	began := time.Now()
+func (f *fixture) runBareLoops(partitions [][][]topicclient.Received) {
 	var loops errgroup.Group
 	for _, batches := range partitions {
 		loops.Go(func() (err error) {
@@ -116,5 +149,4 @@ func (f *fixture) timeBareLoops(partitions [][][]topicclient.Received) time.Dura
 		})
 	}
 	testcheck.Must(f.t, loops.Wait())
-	return time.Since(began)
 }

@@ -1,16 +1,6 @@
 // Package pgsink stores the messages of a topic in PostgreSQL, each exactly once and in its group's order. It calls one
 // function with a transaction and a batch, and stores the partition's position in that transaction.
 //
-//	sink, err := pgsink.New(pgsink.Options{
-//		Pool:    pool,
-//		Reader:  topicclient.ReaderOptions{Driver: db, Topic: "orders.fifo", Consumer: "totals", AddConsumer: true},
-//		Handler: func(ctx context.Context, tx pgx.Tx, batch []topicclient.Received) error { ... },
-//	})
-//	if err != nil {
-//		return err
-//	}
-//	return sink.Run(ctx)
-//
 // Any number of sinks and their instances can share the tables of [Schema]. Back them up together with your own tables.
 //
 // If the topic's name ends in ".fifo", the sink drops a message that repeats the group and the deduplication ID of one that

@@ -44,8 +44,9 @@ func withoutRepeats(ctx context.Context, tx pgx.Tx, position int64, p topicclien
 	var key [16]byte
 	var o original
 	originals := map[[16]byte]original{}
-	// A prepared statement could keep the plan for a small table. ForEachRow returns the error.
-	rows, _ := tx.Query(ctx, "SELECT key, message_offset, queue, written_at FROM sqsgate_deduplication WHERE key = ANY($1)", pgx.QueryExecModeCacheDescribe, keys)
+	// A join, or a plan that was prepared for a small table, could scan the whole table. ForEachRow returns the error.
+	rows, _ := tx.Query(ctx, `SELECT key, message_offset, queue, written_at FROM unnest($1::uuid[]) AS wanted,
+		LATERAL (SELECT * FROM sqsgate_deduplication WHERE key = wanted LIMIT 1) AS d`, pgx.QueryExecModeCacheDescribe, keys)
 	_, err := pgx.ForEachRow(rows, []any{&key, &o.offset, &o.queue, &o.writtenAt}, func() error {
 		originals[key] = o
 		return nil

@@ -26,7 +26,7 @@ type Options struct {
 	// get a message again after a rollback. If its error matches [IsBadRow] or [topicclient.ErrBadMessage], the Sink finds the
 	// bad message, and puts it into the table sqsgate_rejects. After any other error, it waits and tries again.
 	Handler func(ctx context.Context, tx pgx.Tx, batch []topicclient.Received) error
-	// Batch limits each batch.
+	// Batch limits each batch. The defaults are 5,000 messages and 2 MiB, so that a backlog needs few transactions.
 	Batch topicclient.BatchOptions
 	// Timeout limits a transaction, and so the time for which a stalled instance delays its successor. The default is a minute.
 	Timeout time.Duration
@@ -49,6 +49,8 @@ func New(opts Options) (*Sink, error) {
 	opts.Reader.Topic = path.Clean(opts.Reader.Topic)
 	opts.Reader.Logger = cmp.Or(opts.Reader.Logger, slog.New(slog.DiscardHandler))
 	opts.Reader.Positions = topicclient.Positions{Load: s.loadPosition, Store: s.storePosition}
+	opts.Batch.MaxMessages = cmp.Or(opts.Batch.MaxMessages, 5000)
+	opts.Batch.MaxBytes = cmp.Or(opts.Batch.MaxBytes, 2<<20) // half of what the Reader fetches ahead
 	opts.Timeout = cmp.Or(opts.Timeout, time.Minute)
 	s.opts = opts
 	return s, nil
