@@ -35,9 +35,9 @@ type Copier struct {
 	producer string
 	earliest int64 // no copy was written before this time, ms; 0 unless the task was resumed
 	tried    bool  // an earlier attempt may have written some of the next copies
-	// namesRecipient means that the copies are addressed to the queue that held the originals. Other queues on the
-	// same topic skip the copies.
-	namesRecipient bool
+	// toOwnQueue means that the copies go to the queue that held the originals. A dead letter then keeps its source, and
+	// other queues on the same topic skip the copies.
+	toOwnQueue bool
 }
 
 // NewCopier returns a Copier, which the caller must close. Pass resumed=true if an earlier run of the task may have
@@ -46,10 +46,7 @@ func (b *Broker) NewCopier(t *catalog.Task, to *Queue, resumed bool) *Copier {
 	producer := replayProducer + t.ID
 	lanes := b.Pool.Lanes(to.Topic, producer)
 	lanes.FailWhenDiskFull()
-	c := &Copier{
-		broker: b, to: to, lanes: lanes, producer: producer, tried: resumed,
-		namesRecipient: to.Incarnation == t.Incarnation && !b.CopiesToAllQueues,
-	}
+	c := &Copier{broker: b, to: to, lanes: lanes, producer: producer, tried: resumed, toOwnQueue: to.Incarnation == t.Incarnation}
 	if resumed {
 		c.earliest = t.Started - replayClockLead.Milliseconds()
 	} else {
@@ -116,9 +113,12 @@ func (c *Copier) numbered(id, offset int64, original codec.Record, arrived int64
 		deduplicationID = fmt.Sprintf("%s/%d/%d", c.producer, id, offset)
 	}
 	r := codec.Redriven(original, deduplicationID)
+	if c.toOwnQueue {
+		r = codec.WithSourceOf(r, original, c.broker.Clock.Server().UnixMilli())
+	}
 
 	number := id<<offsetBits + offset + 1
-	if c.namesRecipient {
+	if c.toOwnQueue && !c.broker.CopiesToAllQueues {
 		r = codec.WithRecipient(r, codec.Recipient{
 			Topic: c.to.Topic, Consumer: c.to.Consumer, SentMillis: arrived, ProducerPrefix: c.producer, SeqNo: number,
 		})
