@@ -3,6 +3,7 @@ package movetask
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"sqsgate/consumer"
@@ -18,6 +19,9 @@ const (
 	minRejectedBatches = 10
 )
 
+// briefWaits is how many of the pauses of awaitRest fit into about a second.
+const briefWaits = 6
+
 // moveRounds implements Rounds for a move task. The source queue's journal records which messages have moved, so the
 // task's Cursor holds only the end offsets at which to stop.
 type moveRounds struct {
@@ -27,7 +31,8 @@ type moveRounds struct {
 	// latest batches, including those blocked by a rejected message of their FIFO group.
 	rejection error
 	rejected  int64
-	waits     int // consecutive batches that found only messages which cannot be moved yet
+	waits     int             // consecutive batches that found only messages which cannot be moved yet
+	left      consumer.Counts // the result of CountBelow after the latest such batch
 	// untried is how many messages the task had not yet tried to move when it last reached the maxRejected limit, or 0.
 	untried int64
 	// onlyRejected means that the task had already tried all remaining visible messages when they were last counted.
@@ -120,7 +125,19 @@ func (m *moveRounds) awaitRest(ctx context.Context) (last bool, err error) {
 
 	retry.Backoff{First: 20 * time.Millisecond, Last: time.Second}.Wait(ctx, m.waits)
 	m.waits++
+	m.left = left
 	return false, nil
+}
+
+// waitsFor returns what has kept the task from moving a message for over a second, or "".
+func (m *moveRounds) waitsFor() string {
+	switch {
+	case m.waits <= briefWaits:
+		return ""
+	case m.left.Visible == 0:
+		return fmt.Sprintf("The task waits for messages that are being moved, were rejected, or wait for a parent partition: %d.", m.left.Delayed)
+	}
+	return fmt.Sprintf("The task waits for messages that are delayed, or behind a message of their FIFO group: %d. Messages in flight: %d.", m.left.Visible, m.left.InFlight)
 }
 
 func (m *moveRounds) Cursor() string { return m.task.Cursor }

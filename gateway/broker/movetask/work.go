@@ -28,7 +28,7 @@ type worker struct {
 
 	moved     movedCount
 	cursor    string // where a replay continues after the last batch
-	lastError string // the error of the last batch
+	lastError string // the error of the last batch, or what the task waits for
 	failures  int    // consecutive failed batches
 	reported  time.Time
 }
@@ -177,6 +177,9 @@ func (w *worker) record(ctx context.Context, did *round) {
 	if did.err == nil {
 		w.failures = 0
 		w.lastError = ""
+		if moves, ok := w.rounds.(*moveRounds); ok {
+			w.lastError = moves.waitsFor()
+		}
 	} else if !did.cancelled {
 		w.failures++
 		w.lastError = describe(did.err)

@@ -54,7 +54,7 @@ type Task struct {
 	Status  TaskStatus `json:"status"`
 	Moved   int64      `json:"moved,omitempty"`
 	ToMove  int64      `json:"to_move,omitempty"` // messages counted at the task's start; never below Moved
-	Reason  string     `json:"reason,omitempty"`  // why the task failed, or why its last round did
+	Reason  string     `json:"reason,omitempty"`  // why the task failed, or why its last round failed or moved nothing
 	// Owner is the gateway that moves the messages. Version is the offset of the task's last
 	// record; it keeps growing while the owner is alive.
 	Owner   string `json:"owner,omitempty"`
