@@ -17,8 +17,8 @@ type Walk struct {
 	// has no effect if the page tokens already hold end offsets.
 	Pin bool
 
-	// Found and Scanned are the sums of all pages so far. Remaining estimates what is left to scan.
-	Found, Scanned, Remaining int64
+	// Found, Scanned and Unreadable are the sums of all pages so far. Remaining estimates what is left to scan.
+	Found, Scanned, Unreadable, Remaining int64
 	// Done reports that the last page or Limit was reached. Query.PageToken is empty after the last page.
 	Done bool
 }
@@ -27,13 +27,13 @@ type Walk struct {
 type Page interface{ progress() progress }
 
 type progress struct {
-	found                    int
-	time, scanned, remaining int64
-	next                     string
+	found                                int
+	time, scanned, unreadable, remaining int64
+	next                                 string
 }
 
 func (l *MessageList) progress() progress {
-	return progress{found: len(l.Messages), time: l.Time, scanned: l.Scanned, remaining: l.Remaining, next: l.NextPageToken}
+	return progress{found: len(l.Messages), time: l.Time, scanned: l.Scanned, unreadable: l.Unreadable, remaining: l.Remaining, next: l.NextPageToken}
 }
 
 func (l *BlockedGroupList) progress() progress {
@@ -76,6 +76,7 @@ func (w *Walk) advance(p progress) {
 	}
 	w.Found += int64(p.found)
 	w.Scanned += p.scanned
+	w.Unreadable += p.unreadable
 	w.Remaining = p.remaining
 	w.Query.PageToken = p.next
 	limitReached := w.Limit > 0 && w.Found >= w.Limit

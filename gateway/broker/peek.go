@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync"
 	"unicode/utf8"
 
 	"sqsgate/codec"
@@ -64,6 +65,8 @@ type Page struct {
 	// Incomplete means that a ranking hit a limit, and may have missed higher receive counts.
 	Incomplete bool `json:"incomplete,omitempty"`
 	Counted    bool `json:"counted,omitempty"` // see consumer.Found
+	// Unreadable has the messages whose bodies could not be searched. It can include some from Next on.
+	Unreadable []consumer.Position `json:"unreadable,omitempty"`
 }
 
 // PageEntry is one message of a Page.
@@ -85,7 +88,13 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 	if err != nil {
 		return nil, err
 	}
-	matcher, err := b.newMatcher(q, &p.Selection, decoder)
+	var mu sync.Mutex
+	var unreadable []consumer.Position
+	matcher, err := b.newMatcher(q, &p.Selection, decoder, func(at consumer.Position) {
+		mu.Lock()
+		defer mu.Unlock()
+		unreadable = append(unreadable, at)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +120,9 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 	if err != nil {
 		return nil, err
 	}
-	return b.pageOf(q, p, &found, decoder), nil
+	page := b.pageOf(q, p, &found, decoder)
+	page.Unreadable = unreadable
+	return page, nil
 }
 
 func (b *Broker) pageOf(q *Queue, p *forward.Peek, found *consumer.Found, decoder *codec.Decoder) *Page {

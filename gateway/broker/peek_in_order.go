@@ -167,6 +167,7 @@ func (o *orderedPage) merge(found *Page, s *span) bool {
 func (p *Peeked) add(page *Page) {
 	p.Entries = append(p.Entries, page.Entries...)
 	p.Scanned += int64(page.Scanned)
+	p.Unreadable = append(p.Unreadable, page.Unreadable...)
 	if page.Next != nil {
 		p.Cursor = []consumer.Position{*page.Next} // The owner may know of messages beyond the described offsets.
 	}

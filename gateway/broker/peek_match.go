@@ -25,14 +25,16 @@ type matcher struct {
 	attributes url.Values
 	contains   []byte
 	policy     *filter.Policy
+	// noteUnreadable gets each message that does not match, but whose body could not be decompressed.
+	noteUnreadable func(consumer.Position)
 }
 
 // newMatcher returns nil if the selection does not depend on the contents.
-func (b *Broker) newMatcher(q *Queue, s *forward.Selection, decoder *codec.Decoder) (_ consumer.Matcher, err error) {
+func (b *Broker) newMatcher(q *Queue, s *forward.Selection, decoder *codec.Decoder, noteUnreadable func(consumer.Position)) (_ consumer.Matcher, err error) {
 	if *s == (forward.Selection{Since: s.Since, Until: s.Until}) {
 		return nil, nil
 	}
-	m := &matcher{broker: b, queue: q, decoder: decoder, id: s.ID, contains: []byte(s.Contains)}
+	m := &matcher{broker: b, queue: q, decoder: decoder, id: s.ID, contains: []byte(s.Contains), noteUnreadable: noteUnreadable}
 	if m.attributes, err = url.ParseQuery(s.Attributes); err == nil {
 		m.policy, err = filter.Parse(s.Filter, filter.Body)
 	}
@@ -50,9 +52,13 @@ func (s *matcher) Match(at consumer.Position, r codec.Record) (ok bool, cost int
 	if len(s.contains) == 0 && s.policy == nil {
 		return true, 0
 	}
-	body, _, cost := plainBody(s.decoder, &m)
+	body, described, cost := plainBody(s.decoder, &m)
 	_, found := human.Find(body, s.contains)
-	return found && s.policy.Selects(body), cost
+	ok = found && s.policy.Selects(body)
+	if !ok && described.LastError != "" {
+		s.noteUnreadable(at)
+	}
+	return ok, cost
 }
 
 func (s *matcher) matchesAttributes(regular []codec.Attribute, headers codec.Headers, r codec.Record) bool {

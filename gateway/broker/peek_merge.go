@@ -23,6 +23,8 @@ type Peeked struct {
 	Cursor []consumer.Position
 	// Scanned counts the messages that were read, and Remaining the offsets that are left.
 	Scanned, Remaining int64
+	// Unreadable has the messages before Cursor whose bodies could not be searched.
+	Unreadable []consumer.Position
 	// Incomplete means that a list of blocked FIFO groups, sorted by receive count, may lack groups with higher counts.
 	Incomplete bool
 }
@@ -34,6 +36,10 @@ type span struct {
 	messageBytes int64 // see consumer.Outline
 	resumed      bool  // the previous page has ended within the partition
 	clipped      bool  // the caller wants no messages from End on
+}
+
+func (s span) contains(at consumer.Position) bool {
+	return at.Partition == s.Partition && s.From <= at.Offset && at.Offset < s.End
 }
 
 // Peek returns a page of messages without receiving them or starting to consume the topic. Pass the previous page's
@@ -73,6 +79,7 @@ func (b *Broker) PeekWithin(ctx context.Context, q *Queue, p forward.Peek, curso
 			continue
 		}
 		out.Remaining += s.End - s.From
+		out.Unreadable = slices.DeleteFunc(out.Unreadable, s.contains)
 		if p.Newest {
 			out.Cursor = append(out.Cursor, consumer.Position{Partition: s.Partition, Offset: s.End})
 		} else if out.Cursor == nil {

@@ -34,6 +34,8 @@ type backlog struct {
 	searched time.Time   // of the last search; zero before the first
 	// limited means that a search for the current page has ended at a limit on time or bytes.
 	limited bool
+	// unreadable is Page.Unreadable, as far as no page has reported it.
+	unreadable []consumer.Position
 }
 
 // end returns the offset below which the next page continues.
@@ -72,6 +74,8 @@ func (b *Broker) peekNewest(ctx context.Context, q *Queue, p forward.Peek, spans
 	held = make(map[int64]*backlog)
 	for i, l := range backlogs {
 		spans[i].End = l.end()
+		out.Unreadable = append(out.Unreadable, l.unreadable...)
+		l.unreadable = slices.DeleteFunc(l.unreadable, func(at consumer.Position) bool { return !spans[i].contains(at) })
 		if spans[i].From < spans[i].End {
 			held[spans[i].Partition] = l
 		}
@@ -160,11 +164,12 @@ func (b *Broker) searchBacklogs(ctx context.Context, p forward.Peek, spans []spa
 				return err
 			}
 			scanned[n] = page.Scanned
-			*l = backlog{entries: page.Entries, horizon: page.Horizon, searched: time.Now(), limited: len(page.Entries) < one.Max}
+			*l = backlog{entries: page.Entries, horizon: page.Horizon, searched: time.Now(), limited: len(page.Entries) < one.Max, unreadable: l.unreadable}
 			if page.Next != nil {
 				l.below = page.Next.Offset
 			}
 			l.dropBelow(spans[i].From)
+			l.unreadable = append(l.unreadable, slices.DeleteFunc(page.Unreadable, func(at consumer.Position) bool { return at.Offset < l.below })...)
 			return nil
 		})
 	}

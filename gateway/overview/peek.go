@@ -56,6 +56,7 @@ func (o *Overview) Messages(ctx context.Context, name string, query admin.Messag
 	list.Lifetime = lifetimeOf(q)
 	list.Positions = positionsOf(q, page.Entries).String()
 	list.Scanned = page.Scanned
+	list.Unreadable = int64(len(page.Unreadable))
 	list.Remaining = page.Remaining
 	list.NextPageToken = pageToken(q, &query, page)
 	for i := range page.Entries {

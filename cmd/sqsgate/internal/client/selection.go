@@ -92,6 +92,9 @@ func follow[P any](streams Streams, w *admin.Walk, pages iter.Seq2[P, error], vi
 			status.show("Searched %d messages and found %d; at most %d are left", w.Scanned, w.Found, w.Remaining)
 		}
 	}
+	if w.Unreadable > 0 {
+		_, _ = fmt.Fprintf(streams.Stderr, "The search could not decompress the body of %s, which may match too.\n", messageCount(int(w.Unreadable)))
+	}
 	return nil
 }
 
