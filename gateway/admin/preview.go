@@ -21,6 +21,8 @@ const (
 	// previous one takes one to three bytes.
 	maxPreviewBytes = 32 << 20
 	tokenOverhead   = 16 // bytes of a string header
+	// maxBlockers bounds the messages in flight that a preview lists.
+	maxBlockers = 5 * operator.MaxMessageLimit
 )
 
 var errPreviewTooLarge = errors.New("the selection is too large to be confirmed at once; narrow it, or set a limit")
@@ -37,6 +39,8 @@ type Preview struct {
 	// Held counts the messages that a FIFO redrive would now leave behind, because they or earlier ones of their groups
 	// are in flight. Gaps counts the gaps between the offsets of the messages that are not skipped.
 	Held, Gaps int64
+	// HeldIsMinimum means that the queue has too many messages in flight to check them all.
+	HeldIsMinimum bool
 	// Unreplayable counts the messages that arrived before ReplayableSince. A replay cannot send them once they are
 	// deleted. The other messages can be replayed until ReplayableUntil, which is 0 if no message can be replayed.
 	Unreplayable                     int64
@@ -127,26 +131,28 @@ func (p *Preview) Add(page *MessageList) error {
 	return nil
 }
 
-// countHeld adds to Held. It looks at only one page of the messages in flight, so the count can be too low.
+// countHeld adds to Held.
 func (p *Preview) countHeld(messages []operator.Message) error {
 	if !p.IsUpperBound() {
 		return nil
 	}
-	query := MessageQuery{State: operator.StateInFlight, Limit: operator.MaxMessageLimit, BodyLimit: 1}
+	w := Walk{Query: MessageQuery{State: operator.StateInFlight, BodyLimit: 1}, Limit: maxBlockers}
 	if !slices.ContainsFunc(messages, func(m operator.Message) bool { return m.Group != messages[0].Group }) {
-		query.Group = messages[0].Group
+		w.Query.Group = messages[0].Group
 	}
-	inFlight, err := p.list(query)
-	if err != nil {
-		return err
-	}
-
 	first := map[string]operator.Position{}
-	for _, m := range slices.Backward(inFlight.Messages) {
-		if !m.Moving && !m.TooLarge {
-			first[m.Group] = m.Position()
+	for inFlight, err := range w.Pages(p.list) {
+		if err != nil {
+			return err
+		}
+		for _, m := range inFlight.Messages {
+			if _, known := first[m.Group]; !known && !m.Moving && !m.TooLarge {
+				first[m.Group] = m.Position()
+			}
 		}
 	}
+	p.HeldIsMinimum = p.HeldIsMinimum || w.Query.PageToken != ""
+
 	for i := range messages {
 		m := &messages[i]
 		at, blocked := first[m.Group]
@@ -203,7 +209,11 @@ func (p *Preview) Consequences(format func(int64) string) (sentences []string) {
 	add(p.Skipped > 0 && !release, "Skipping %s: in flight.", operator.Share(p.Skipped, p.Count))
 	add(p.Skipped > 0 && release, "Skipping %s: no visibility timeout or delay to end.", operator.Share(p.Skipped, p.Count))
 	add(p.IsUpperBound(), "A message stays if it is in flight, or behind a message of its group that is in flight or skipped.")
-	add(p.Held > 0, "Messages that are in flight now keep %s in the queue. Wait for the workers, or release the groups first.", operator.Share(p.Held, p.Count))
+	held := operator.Share(p.Held, p.Count)
+	if p.HeldIsMinimum && p.Held < p.Count {
+		held = fmt.Sprintf("at least %d of the %d messages", p.Held, p.Count)
+	}
+	add(p.Held > 0 || p.HeldIsMinimum, "Messages that are in flight now keep %s in the queue. Wait for the workers, or release the groups first.", held)
 	add(p.action.Moves && p.Sourceless > 0, "Unless you choose a destination, %s will be skipped: %s.", operator.Share(p.Sourceless, p.Count), SkipNoSource)
 	add(p.action.Destructive && p.Affected() > 0, "%s", p.replayWarning(format))
 	add(p.action.Destructive && p.Gaps > operator.MaxPlanGaps && p.Unreplayable < p.Affected(),

@@ -122,6 +122,33 @@ func TestPreviewCountsWhatAFIFORedriveLeavesBehind(t *testing.T) {
 	}
 }
 
+func TestPreviewCountsHeldMessagesExactlyOrSaysAtLeast(t *testing.T) {
+	redrive, _ := operator.Find(operator.Redrive)
+	for groups, want := range map[int]string{
+		operator.MaxMessageLimit + 1: "keep 1001 of the 1001 messages",
+		maxBlockers:                  "keep 5000 of the 5000 messages",
+		maxBlockers + 1:              "keep at least 5000 of the 5001 messages",
+	} {
+		var inFlight, selected []operator.Message
+		for i := range groups {
+			inFlight = append(inFlight, operator.Message{Group: fmt.Sprint(i), Offset: int64(i)})
+			selected = append(selected, operator.Message{Group: fmt.Sprint(i), Offset: int64(groups + i), State: operator.StateVisible})
+		}
+		p := NewPreview(redrive, &Queue{FIFO: true}, func(query MessageQuery) (*MessageList, error) {
+			from := len(query.PageToken)
+			page := &MessageList{Messages: inFlight[from:min(from+query.Limit, groups)]}
+			if next := from + query.Limit; next < groups {
+				page.NextPageToken = strings.Repeat("x", next)
+			}
+			return page, nil
+		})
+		testcheck.Must(t, p.Add(&MessageList{Messages: selected}))
+		if got := strings.Join(p.Consequences(func(int64) string { return "" }), " "); !strings.Contains(got, want) {
+			t.Errorf("the preview says %q, want %q", got, want)
+		}
+	}
+}
+
 func TestPreviewWarnsOfAScatteredDeletion(t *testing.T) {
 	deletion, _ := operator.Find(operator.Delete)
 	for _, c := range []struct {
