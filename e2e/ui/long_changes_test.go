@@ -107,7 +107,7 @@ func TestStopReportsTheStepInFlight(t *testing.T) {
 		return true
 	})
 	b.open(200, "/ui/queues/q/messages/redrive?contains=ORD")
-	b.see("#change button", "Redrive 4,000 messages")
+	b.see("#change button", "Redrive 0 of 4,000 messages")
 	if got := b.text("#change .warn"); !strings.Contains(got, "4,000 of the 4,000 messages") {
 		t.Errorf("the warning is %q, want its numbers written as on the button", got)
 	}

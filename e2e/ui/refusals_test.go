@@ -29,6 +29,7 @@ func TestRefusedStepSaysWhy(t *testing.T) {
 	b.seeProblemInView()
 	b.await(`!document.querySelector("#change button")`)
 	b.inspect("refused-step")
+	b.see("#way-back", "Back")
 
 	b.open(200, "/ui/queues/q/messages/replay?since=10m&contains=acme")
 	b.see("#change button", "Replay 1,200 messages")
@@ -48,8 +49,9 @@ func TestRefusedChangeSaysWhatItHasDone(t *testing.T) {
 	})
 	b.allow("400")
 	b.open(200, "/ui/queues/q/messages/redrive?contains=ORD")
-	b.see("#change button", "Redrive 1,500 messages")
+	b.see("#change button", "Redrive 0 of 1,500 messages")
 	b.fill("#change", "to", "target")
+	b.see("#change button", "Redrive 1,500 messages")
 	b.click("#change button")
 	b.see("#change [role=alert]", `The target queue "target" does not exist.`)
 	b.seeProblemInView()

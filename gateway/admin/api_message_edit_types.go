@@ -17,8 +17,8 @@ var ErrConflict = errors.New("the request cannot be carried out")
 const MaxSkippedGroups = 3000
 
 // ErrTooManySkippedGroups is the ErrConflict that ends a redrive. A request with the same skipped groups cannot succeed later.
-var ErrTooManySkippedGroups = fmt.Errorf("%w: more than %d message groups are in flight or have a message without a source; "+
-	"stop the consumers or name a destination, and repeat the redrive", ErrConflict, MaxSkippedGroups)
+var ErrTooManySkippedGroups = fmt.Errorf("%w: more than %d message groups are in flight or have a message that was skipped; "+
+	"stop the consumers, and repeat the redrive", ErrConflict, MaxSkippedGroups)
 
 // Editor is the part of Queues that changes selected messages. Its methods must return
 // when ctx ends. Their errors are those of Peeker, and ErrConflict. The caller checks that changes are

@@ -84,11 +84,11 @@ func (c *Console) purgeQueue(r *http.Request, form input) (string, error) {
 	if form.Has("drafts") { // Another page would lose them.
 		next = ""
 	}
-	return next, c.call(r, form.confirmed("queue", queueName(r)), "PurgeQueue", map[string]any{})
+	return next, c.callIfConfirmed(r, form, "PurgeQueue")
 }
 
 func (c *Console) deleteQueue(r *http.Request, form input) (string, error) {
-	return homeLink, c.call(r, form.confirmed("queue", queueName(r)), "DeleteQueue", map[string]any{})
+	return homeLink, c.callIfConfirmed(r, form, "DeleteQueue")
 }
 
 func (c *Console) startRedrive(r *http.Request, form input) (string, error) {

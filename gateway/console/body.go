@@ -46,8 +46,13 @@ func showBody(b *operator.Body, match string) shownBody {
 	dumped := raw[:min(len(raw), maxHexBytes)]
 	asHex := bodyForm{"Hex", hex.Dump(dumped), int64(len(dumped))}
 	if b.Binary != nil {
-		preview := fmt.Sprintf("% x", raw[:min(len(raw), previewRunes/3)])
 		asText := bodyForm{"Text", human.Lines(string(dumped)), asHex.Bytes}
+		if match != "" && strings.Contains(asText.Content, human.Lines(match)) { // Only text can be highlighted.
+			shown := showBody(&operator.Body{Text: asText.Content}, human.Lines(match))
+			shown.Forms = []bodyForm{asText, asHex}
+			return shown
+		}
+		preview := fmt.Sprintf("% x", raw[:min(len(raw), previewRunes/3)])
 		return shownBody{Preview: preview, Match: human.Lines(match), Forms: []bodyForm{asHex, asText}}
 	}
 	_, found := human.Find(raw, []byte(match))

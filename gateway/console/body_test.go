@@ -33,3 +33,15 @@ func TestPreviewDecodesOnlyJSON(t *testing.T) {
 		}
 	}
 }
+
+func TestMatchInABinaryBodyIsHighlighted(t *testing.T) {
+	t.Parallel()
+	body := &operator.Body{Binary: []byte(strings.Repeat("\xff", 500) + "order-7\x80")}
+	for match, wantForm := range map[string]string{"": "Hex", "absent": "Hex", "order-7": "Text", "\x80": "Text"} {
+		shown := showBody(body, match)
+		marked := len(highlight(shown.Preview, shown.PreviewMatch)) > 1 && len(highlight(shown.Forms[0].Content, shown.Match)) > 1
+		if shown.Forms[0].Name != wantForm || marked != (wantForm == "Text") {
+			t.Errorf("a search for %q first shows %s, with the preview %q", match, shown.Forms[0].Name, shown.Preview)
+		}
+	}
+}

@@ -27,7 +27,6 @@ const (
 // action to them. The page then shows the progress of the action.
 type confirmation struct {
 	Action    operator.Action
-	Back      string
 	Selection url.Values
 	Ticked    int64   // number of checked rows, if the user selected by checkbox
 	Search    *search // counts the selection; nil once the change has begun
@@ -79,7 +78,7 @@ func (c *Console) confirmView(ctx context.Context, r *http.Request, p *page) err
 		return c.findUnescaped(r, errNoPage)
 	}
 	source := c.messagesOf(ctx, r)
-	shown := &confirmation{Action: action, Back: backLink(r), Shown: sampleSize, Preview: admin.NewPreview(action, p.Queue, source)}
+	shown := &confirmation{Action: action, Shown: sampleSize, Preview: admin.NewPreview(action, p.Queue, source)}
 	p.Data = shown
 	if p.Progress() != nil {
 		return nil
@@ -156,7 +155,7 @@ type counted struct {
 
 func (c *counted) String() string {
 	return fmt.Sprint(c.Count, c.InFlight, c.Skipped, c.Exhausted, c.Sourceless,
-		c.Unreplayable, c.ReplayableSince, c.ReplayableUntil, c.Retention, c.Restored, c.bytes, c.Held, c.Gaps) + ";" + c.Origins.String()
+		c.Unreplayable, c.ReplayableSince, c.ReplayableUntil, c.Retention, c.Restored, c.bytes, c.Held, c.Gaps, c.HeldIsMinimum) + ";" + c.Origins.String()
 }
 
 func parseCounted(text string, into *admin.Preview) *counted {
@@ -165,7 +164,7 @@ func parseCounted(text string, into *admin.Preview) *counted {
 	c.Origins, _ = operator.ParseOrigins(origins) // Cannot fail: Origins.String produced the text.
 
 	_, _ = fmt.Sscan(numbers, &c.Count, &c.InFlight, &c.Skipped, &c.Exhausted, &c.Sourceless,
-		&c.Unreplayable, &c.ReplayableSince, &c.ReplayableUntil, &c.Retention, &c.Restored, &c.bytes, &c.Held, &c.Gaps) // Empty in the first request.
+		&c.Unreplayable, &c.ReplayableSince, &c.ReplayableUntil, &c.Retention, &c.Restored, &c.bytes, &c.Held, &c.Gaps, &c.HeldIsMinimum) // Empty in the first request.
 	return c
 }
 
@@ -190,7 +189,7 @@ func (c *Console) destinationsOf(source *admin.Queue) destinations {
 func (d destinations) Lacks(name string) bool { return name != "" && !slices.Contains(d.Names, name) }
 
 // purgeView tells the user which messages could not be recovered by a replay after a purge. The purge dialog loads it
-// on opening.
+// each time it opens.
 func (c *Console) purgeView(ctx context.Context, r *http.Request, p *page) error {
 	p.template = "purge"
 	oldest, err := c.messagesOf(ctx, r)(admin.MessageQuery{Limit: 1, BodyLimit: 1})

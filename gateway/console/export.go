@@ -29,7 +29,7 @@ func (c *Console) exportView(ctx context.Context, r *http.Request, p *page) erro
 	if err != nil {
 		return err
 	}
-	shown := &confirmation{Back: backLink(r)}
+	shown := new(confirmation)
 	p.Data = shown
 	if shown.Selection, err = c.pinTimes(r, p, &query); err != nil {
 		return err

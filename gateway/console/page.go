@@ -52,6 +52,7 @@ type page struct {
 	Suggestions []string
 
 	Queue       *admin.Queue // nil unless the page belongs to a queue
+	incarnation uint64       // of Queue
 	ReceiveOnly bool         // Queue accepts no sends
 	Deletes     string       // what DeleteQueue would remove; see deletionOf
 	Readers     topicReaders // of the topic of Queue
@@ -79,13 +80,23 @@ func (p *page) Editable(action, field, stored string) editable {
 	return entered
 }
 
+// isHidden reports whether a form field is one that the user does not see.
+func isHidden(field string) bool {
+	hidden := []string{"csrf", "do", "drafts", "plan", "after", fieldLosses, fieldPositions, fieldProgress, fieldSkippedGroups, fieldRepeated, fieldInterrupted}
+	return strings.Contains(field, ".") || slices.Contains(hidden, field)
+}
+
+// Back returns the link to the list from which a confirmation was opened.
+func (p *page) Back() string {
+	return localLink(p.Params.Get("back"), queuePath(p.Queue.Name)+"/messages")
+}
+
 // Unsaved returns what the user has entered in a failed form, for an error page that cannot show the form.
 func (p *page) Unsaved() map[string]string {
-	hidden := []string{"csrf", "do", "drafts", "confirm", "plan", "after", fieldPositions, fieldProgress, fieldSkippedGroups, fieldRepeated, fieldInterrupted}
 	entered := map[string]string{}
 	for field := range p.form {
 		value := p.form.Get(field)
-		if value != p.form.Get(wasPrefix+field) && !strings.Contains(field, ".") && !slices.Contains(hidden, field) {
+		if value != p.form.Get(wasPrefix+field) && field != "confirm" && !isHidden(field) {
 			entered[field] = value
 		}
 	}
@@ -215,6 +226,9 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, p *page, err erro
 	if errors.Is(err, admin.ErrNoQueue) {
 		p.Queue = nil
 		p.Notice = ""
+		if p.Problems != nil { // The form is gone with its queue.
+			p.Error = "Nothing was changed."
+		}
 	}
 	c.render(w, r, p)
 }

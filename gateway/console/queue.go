@@ -63,6 +63,7 @@ func (c *Console) ofQueue(show view) view {
 		}
 		p.Title = p.Queue.Name
 		q, _ := c.opts.Catalog.Cached(p.Queue.Name)
+		p.incarnation = q.Incarnation
 		p.ReceiveOnly = receiveOnly(&q)
 		p.BadPolicy = policyDefect(api.Service, p.Queue.Attributes[api.AttrPolicy])
 		if !c.opts.ReadOnly && !isLiveUpdate(r) { // Only then does the page have the delete dialog.

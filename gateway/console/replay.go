@@ -35,7 +35,6 @@ func (c *Console) replayView(ctx context.Context, r *http.Request, p *page) erro
 
 // replayConfirmation is the data of the page that counts the selected deleted messages, and offers to resend them.
 type replayConfirmation struct {
-	Back         string
 	Selection    url.Values
 	Search       *search
 	Preview      *admin.ReplayPreview // the latest page of the preview
@@ -52,7 +51,7 @@ func (c *Console) confirmReplayView(ctx context.Context, r *http.Request, p *pag
 		return err
 	}
 	query.State = operator.StateDeleted
-	shown := &replayConfirmation{Back: backLink(r), Shown: admin.ReplaySampleSize, Destinations: c.destinationsOf(p.Queue)}
+	shown := &replayConfirmation{Shown: admin.ReplaySampleSize, Destinations: c.destinationsOf(p.Queue)}
 	p.Data = shown
 	if shown.Selection, err = c.pinTimes(r, p, &query); err != nil {
 		return err

@@ -95,7 +95,7 @@ func (c *Console) countMessages(ctx context.Context, queue string, query admin.M
 func (c *Console) search(r *http.Request, w admin.Walk, shown int64, source pageSource) (*search, error) {
 	s := &search{Walk: w}
 	queue := queueName(r)
-	read, _ := fmt.Sscan(r.URL.Query().Get("progress"), &s.Found, &s.Scanned) // Empty in the first request.
+	read, _ := fmt.Sscan(r.URL.Query().Get("progress"), &s.Found, &s.Scanned, &s.Unreadable) // Empty in the first request.
 	current := step{began: time.Now(), first: read == 0}
 	for page, err := range s.Pages(source) {
 		if err != nil {
@@ -112,7 +112,7 @@ func (c *Console) search(r *http.Request, w admin.Walk, shown int64, source page
 		}
 	}
 	if !s.Done {
-		s.More = with(r.URL, "after", s.Query.PageToken, "progress", fmt.Sprint(s.Found, s.Scanned))
+		s.More = with(r.URL, "after", s.Query.PageToken, "progress", fmt.Sprint(s.Found, s.Scanned, s.Unreadable))
 	}
 	c.recordPeek(r, &w.Query, len(s.Messages))
 	return s, nil

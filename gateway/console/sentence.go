@@ -1,7 +1,6 @@
 package console
 
 import (
-	"context"
 	"errors"
 	"maps"
 	"net/url"
@@ -16,21 +15,19 @@ import (
 	"sqsgate/gateway/catalog"
 )
 
-// describe returns an error as sentences that say what to do.
+// describe returns an error as sentences. It adds no advice, because only the source of an error knows what can help.
 func describe(err error) string {
 	switch {
 	case errors.Is(err, admin.ErrNoQueue):
-		return "The queue or the destination no longer exists. Check the list of queues."
+		return "The queue or the destination no longer exists."
 	case errors.Is(err, catalog.ErrTaskActive):
 		return describeRejection(api.ErrTaskActive.Message)
 	case errors.Is(err, admin.ErrInvalidQuery) && strings.Contains(err.Error(), "belongs to another queue"):
 		return "The queue was deleted and created again after this page was loaded. Search again."
 	case errors.Is(err, admin.ErrInvalidQuery):
-		return sentence(without(err, admin.ErrInvalidQuery)) + " Correct that, and try again."
+		return sentence(without(err, admin.ErrInvalidQuery))
 	case errors.Is(err, admin.ErrConflict):
-		return sentence(without(err, admin.ErrConflict)) + " Try again once that has changed."
-	case errors.Is(err, admin.ErrUnavailable), errors.Is(err, admin.ErrNotReady), errors.Is(err, context.DeadlineExceeded):
-		return sentence(err.Error()) + " Try again, or look for the cause on the Health page."
+		return sentence(without(err, admin.ErrConflict))
 	}
 	if rejection, ok := errors.AsType[*api.Error](err); ok {
 		return describeRejection(rejection.Message)
@@ -106,18 +103,21 @@ func atField(err error, form url.Values) error {
 		text += " The body and the attributes count together."
 		return problems{"body": text, "attributes": text}
 	}
-	if i := slices.IndexFunc(candidates, form.Has); i >= 0 {
+	if i := slices.IndexFunc(candidates, func(field string) bool { return form.Has(field) && !isHidden(field) }); i >= 0 {
 		return problems{candidates[i]: text}
 	}
 	return err
 }
 
 // describeReason returns why a move task or a replay has failed. SQS reports a missing queue by its error code.
-func describeReason(reason string) string {
-	if reason == "AWS.SimpleQueueService.NonExistentQueue" {
-		return "The destination does not exist, or some messages have no source queue to return to. Start again, and choose a destination."
+func describeReason(reason, destination string) string {
+	switch {
+	case reason != "AWS.SimpleQueueService.NonExistentQueue":
+		return sentence(reason)
+	case destination != "":
+		return "The destination no longer exists."
 	}
-	return sentence(reason)
+	return "Some messages have no source queue to return to. Start again, and choose a destination."
 }
 
 // without strips a sentinel error's text from the start of an error message.

@@ -100,6 +100,7 @@ func TestConsoleOffersNoContinueAfterTooManySkippedGroups(t *testing.T) {
 				t.Errorf("the page lacks %q: %s", want, text)
 			}
 		}
+		wantNo(t, page, "name a destination")
 		if strings.Contains(page, ">Continue<") {
 			t.Error("the page offers Continue, want only Stop")
 		}
@@ -170,7 +171,7 @@ func TestConsoleOffersTheQueuesThatCanTakeTheMessages(t *testing.T) {
 		s.CreateQueue("other", nil)
 		s.CreateQueue("ordered.fifo", object{"FifoQueue": "true"})
 		v := s.OpenConsole(console.Options{})
-		v.WantPage(http.StatusOK, v.RedirectOf("/ui/queues/q/messages/redrive?contains=m"), "Destination each message's source queue other Redrive 1 message")
+		v.WantPage(http.StatusOK, v.RedirectOf("/ui/queues/q/messages/redrive?contains=m"), "Destination each message's source queue other Redrive 0 of 1 message")
 		v.WantPage(http.StatusOK, "/ui/queues/q/messages/purge", "UTC cannot be replayed afterwards. The others can be replayed until 1 d after their arrival, unless")
 	})
 }
