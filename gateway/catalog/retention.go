@@ -146,19 +146,50 @@ func (p retentionPlan) satisfies(consumer string) bool {
 
 // shortestPeriod returns the shortest topic retention period that is safe for every consumer. A consumer
 // that the catalog does not know is assumed to need the current period, unless it has the "important" flag
-// or an availability period.
-func (p retentionPlan) shortestPeriod() (period time.Duration) {
+// or an availability period. reason says which consumer needs the period.
+func (p retentionPlan) shortestPeriod() (period time.Duration, reason string) {
 	for _, c := range p.topic.GetConsumers() {
 		n, known := p.needs[c.GetName()]
-		period = max(period, n.all)
+		var unread time.Duration
 		switch {
 		case known && !n.metBy(c):
-			period = max(period, n.unread)
+			unread = n.unread
 		case !known && !c.GetImportant() && c.GetAvailabilityPeriod().AsDuration() == 0:
-			period = max(period, p.period())
+			unread = p.period()
+		}
+		if n.all > period {
+			period, reason = n.all, "the queue or SNS topic with the consumer "+c.GetName()+" asks for that"
+		}
+		if unread > period {
+			period, reason = unread, "the consumer "+c.GetName()+" has no availability period, and could lose unread messages"
 		}
 	}
-	return period
+	return period, reason
+}
+
+// lowering says which period a change asks to lower. A YdbTopicRetentionSeconds that a consumer has kept from taking
+// effect stays stored, and must not take effect through a change that asks for something else.
+type lowering int
+
+const (
+	lowersNothing lowering = iota
+	lowersUnread           // MessageRetentionPeriod
+	lowersAll              // YdbTopicRetentionSeconds
+)
+
+// shortened returns the topic's retention period after a change of the entry that now needs own. It is never longer
+// than the present one. reason is that of shortestPeriod.
+func (p retentionPlan) shortened(own need, asked lowering) (period time.Duration, reason string) {
+	standsIn := ydb.ConsumerOf(p.topic, own.consumer).GetAvailabilityPeriod().AsDuration() == 0 // for an availability period
+	floor := own.all
+	if floor == 0 && standsIn {
+		floor = own.base
+	}
+	if floor == 0 || asked == lowersNothing || (asked == lowersUnread && !standsIn) {
+		return p.period(), ""
+	}
+	period, reason = p.shortestPeriod()
+	return min(p.period(), max(floor, period)), reason
 }
 
 // snsTopicAvailability is how long an SNS topic's consumer keeps unread messages if no subscription needs them. It

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/catalog/internal/replica"
+	"sqsgate/internal/ydb"
 )
 
 // A topic can remove unread messages before MessageRetentionPeriod ends. A queue then reports the shorter period, so that
@@ -85,6 +86,24 @@ func (c *Catalog) WasReportedRetention(ctx context.Context, q *Queue, value stri
 		return true, nil
 	}
 	return inSeconds(shortfallOf(q, t).reported(q)) == value, nil
+}
+
+// TopicRetentionAfter returns the shortest retention period to which setting these attributes of q can lower its topic's,
+// and which consumer needs that period. It changes nothing. The errors are those of TopicAttributes.
+func (c *Catalog) TopicRetentionAfter(ctx context.Context, q *Queue, set map[string]string) (period time.Duration, reason string, err error) {
+	t, err := c.DescribeSettings(ctx, q)
+	if err != nil {
+		return 0, "", err
+	}
+	e := &replica.Entry{Queue: *q}
+	e.Attributes = replica.Merged(q.Attributes, set, nil)
+	own := c.retainer.needAfterSet(e, false)
+	p, err := c.retainer.planFor(t, e, own)
+	if ydb.SupportsAvailability(t) || !q.OnOwnTopic() { // Another application's topic need not show what the server supports.
+		p.assume(p.longerAvailability(q.Consumer))
+	}
+	period, reason = p.shortened(own, Edit{Set: set}.lowers(q.Attributes))
+	return period, reason, err
 }
 
 // shortens reports whether value is a MessageRetentionPeriod below that of q.

@@ -40,7 +40,7 @@ func TestRetentionPlanConsidersEachConsumer(t *testing.T) {
 				p.topic.Consumers = append(p.topic.Consumers, &Ydb_Topic.Consumer{Name: name, AvailabilityPeriod: durationpb.New(availability[name])})
 			}
 
-			if got := p.shortestPeriod(); got != tt.shortest {
+			if got, _ := p.shortestPeriod(); got != tt.shortest {
 				t.Errorf("%v: the shortest period is %v, want %v", names, got, tt.shortest)
 			}
 			if got := p.longerPeriods(); !slices.Equal(got, tt.longer) {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog/internal/replica"
 	"sqsgate/internal/retry"
 	snsentry "sqsgate/internal/sns/entry"
@@ -24,6 +25,22 @@ type Edit struct {
 	Set map[string]string
 	// DependsOn names the attributes whose current values the edit relies on. Without any, the last writer wins.
 	DependsOn []string
+	// Declared means that the values come from the configuration. They then replace the stored ones, whereas a client
+	// replaces those that GetQueueAttributes has returned.
+	Declared bool
+}
+
+// lowers returns which period the edit asks to lower. An unchanged period counts, so that a failed call can be repeated.
+func (e Edit) lowers(stored map[string]string) lowering {
+	raises := func(name string) bool { return api.QueueInt(e.Set, name) > api.QueueInt(stored, name) }
+	_, setsAll := e.Set[attrTopicRetention]
+	switch {
+	case setsAll && (!e.Declared || stored[attrTopicRetention] == "" || !raises(attrTopicRetention)):
+		return lowersAll
+	case e.Set[attrRetention] != "" && !raises(attrRetention):
+		return lowersUnread
+	}
+	return lowersNothing
 }
 
 // SetAttributes changes attributes of the queue; an empty value removes an attribute. If the change affects the topic,
