@@ -17,6 +17,7 @@ import (
 	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/console"
+	"sqsgate/gateway/depth"
 	"sqsgate/gateway/operator"
 	"sqsgate/gateway/overview"
 	"sqsgate/gateway/request"
@@ -54,6 +55,8 @@ type consoleView struct {
 func (s *Server) Console() console.Gateway { return consoleView{s.overview, s.broker, s} }
 
 func (v consoleView) TopicARN(name string) string { return v.server.sns.TopicARN(name) }
+
+func (v consoleView) WatchReaders() *depth.Watch { return depth.NewWatch(v.Broker) }
 
 func (v consoleView) DescribeWithoutConsumers(ctx context.Context, name string) (*admin.Queue, error) {
 	return overview.DescribeWithoutConsumers(ctx, v.Overview, name)

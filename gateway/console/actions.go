@@ -88,7 +88,14 @@ func (c *Console) purgeQueue(r *http.Request, form input) (string, error) {
 }
 
 func (c *Console) deleteQueue(r *http.Request, form input) (string, error) {
-	return homeLink, c.callIfConfirmed(r, form, "DeleteQueue")
+	q, _ := c.opts.Catalog.Cached(queueName(r)) // DeleteQueue reports a missing queue.
+	if err := c.callIfConfirmed(r, form, "DeleteQueue"); err != nil {
+		return "", err
+	}
+	if q.OnOwnTopic() && len(c.measureReaders(&q, 0)) > 0 {
+		form.Set(fieldCaution, cautionKeptTopic)
+	}
+	return homeLink, nil
 }
 
 func (c *Console) startRedrive(r *http.Request, form input) (string, error) {

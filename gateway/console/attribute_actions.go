@@ -1,18 +1,14 @@
 package console
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"strconv"
-	"strings"
-	"time"
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/auth/policy"
-	"sqsgate/gateway/operator"
 )
 
 // setAttributes sets only the attributes that the user has edited, so that concurrent changes to the others survive.
@@ -53,12 +49,14 @@ func (c *Console) setAttributes(r *http.Request, form input) (string, error) {
 	if set[api.AttrKmsReuse] != "" && form.text(api.AttrKmsKey) == "" {
 		form.reject(api.AttrKmsReuse, "This period needs a %s.", api.AttrKmsKey)
 	}
-	c.confirmRetention(r, form, q, api.AttrRetention, set, consent{Name: "expire", Label: "Let these messages expire"})
-	c.confirmRetention(r, form, q, api.AttrTopicRetention, set, consent{Name: "erase", Label: "Erase these messages"})
+	c.confirmRetention(r, form, q, set)
 	confirmMinimum(form, q, set)
 
 	if len(set) == 0 && form.err() == nil {
 		return "", invalid("No attribute was changed.")
+	}
+	if set[api.AttrTopicRetention] != "" {
+		form.Set(fieldCaution, cautionRetention)
 	}
 	return "", c.call(r, form, "SetQueueAttributes", map[string]any{"Attributes": set})
 }
@@ -110,45 +108,4 @@ func (c *Console) redrivePolicy(r *http.Request, form input, fifo bool) string {
 		"maxReceiveCount":     form.number(fieldMaxReceiveCount, 1, api.MaxReceiveCount),
 	})
 	return string(text)
-}
-
-// confirmRetention rejects a shorter retention period that would lose messages at once, until the user confirms it.
-// Deleted messages are lost at either period, because they can no longer be replayed. The topic's period applies to
-// all of its queues.
-func (c *Console) confirmRetention(r *http.Request, form input, q *admin.Queue, field string, set map[string]string, box consent) {
-	seconds, err := strconv.ParseInt(set[field], 10, 64)
-	if err != nil || form.problems[field] != "" || seconds >= api.QueueInt(q.Attributes, field) {
-		return
-	}
-	box.Value = set[field]
-	entry, _ := c.opts.Catalog.Cached(q.Name) // A deleted queue has no messages to count.
-	limit := entry.Restores.ExpiredUpTo(c.opts.Catalog.ServerTime().UnixMilli(), 1000*seconds)
-	ctx, cancel := context.WithTimeout(r.Context(), viewTimeout+countTime)
-	defer cancel()
-	ask := func(queue string, query admin.MessageQuery, consequence string) {
-		lost := c.countMessages(ctx, queue, query, "The queue could not be searched in time. Older messages", func(_ *admin.MessageList, m *operator.Message) bool {
-			return m.Arrived <= limit || (field == api.AttrRetention && !q.FIFO && m.Sent <= limit) // See docs/guarantees.md#expiry.
-		})
-		if lost != "" {
-			form.ask(field, box, fmt.Sprintf(consequence, lost, formatAge(float64(seconds))))
-		}
-	}
-
-	if field == api.AttrRetention {
-		ctx, cancel := context.WithTimeout(ctx, viewTimeout)
-		defer cancel()
-		if age, err := c.opts.Gateway.AgeAbove(ctx, &entry, time.Duration(seconds)*time.Second); age > 0 || err != nil {
-			ask(q.Name, admin.MessageQuery{}, "%s will expire at once with a period of %s, and cannot be replayed.")
-		}
-	}
-
-	const unreplayable = "%s can be replayed now, but not with a period of %s."
-	deleted := admin.MessageQuery{State: operator.StateDeleted, Until: max(limit, 1)}
-	ask(q.Name, deleted, unreplayable)
-	path, _ := api.SplitName(q.Name)
-	for _, other := range c.opts.Catalog.SNS().Sharing(path) {
-		if field == api.AttrTopicRetention && other.Name != q.Name && c.opts.Catalog.Has(other.Name) {
-			ask(other.Name, deleted, "The queue "+strings.ReplaceAll(other.Name, "%", "%%")+" has the same topic. "+unreplayable)
-		}
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/depth"
 	"sqsgate/internal/audit"
 )
 
@@ -35,6 +36,7 @@ type Console struct {
 	templates      map[string]*template.Template
 	sessions       *sessions
 	sampler        *sampler
+	readers        *depth.Watch
 	posts          recentPosts
 	slots, exports chan struct{}
 }
@@ -45,7 +47,7 @@ func New(opts Options) (*Console, error) {
 		return nil, errors.New("console: Gateway and Catalog are required")
 	}
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
-	c := &Console{opts: opts, mux: http.NewServeMux(), sessions: newSessions(opts.Token)}
+	c := &Console{opts: opts, mux: http.NewServeMux(), sessions: newSessions(opts.Token), readers: opts.Gateway.WatchReaders()}
 	c.slots = make(chan struct{}, maxInFlight)
 	c.exports = make(chan struct{}, maxExports)
 	var err error
@@ -159,7 +161,8 @@ func (c *Console) admit(w http.ResponseWriter, r *http.Request, slots chan struc
 		Navigation: true, SignedIn: session != "", ReadOnly: c.opts.ReadOnly, CSRF: c.sessions.csrfToken(session),
 		Self: with(r.URL), Params: r.URL.Query(), status: http.StatusOK,
 	}
-	p.Notice, p.Caution = notice(p.Params.Get("done"))
+	p.Done = p.Params.Get("done")
+	p.Notice, p.Caution = notice(p.Done)
 	select {
 	case slots <- struct{}{}:
 		return p

@@ -79,6 +79,7 @@ func (c *Console) createQueue(r *http.Request, form input) (string, error) {
 		form.Set(fieldCaution, cautionNewTopic)
 	}
 	if !newTopic && err == nil {
+		form.Set(fieldCaution, cautionOldTopic)
 		page, err := c.opts.Gateway.Messages(r.Context(), q.name, admin.MessageQuery{Limit: 1, BodyLimit: 1})
 		if err != nil || len(page.Messages) > 0 || page.NextPageToken != "" {
 			form.Set(fieldCaution, cautionOldMessages)

@@ -19,7 +19,7 @@
 //
 // static/htmx.min.js is dist/htmx.min.js of the npm package htmx.org 4.0.2, unchanged.
 //
-// The only state is the history of queue depths, sends, splits and topic loads. The sampler fills it
+// The only state is the history of queue depths, sends, splits, topic loads and readers. The sampler fills it
 // from one goroutine that follows the queues in use, and from a bounded number of goroutines that count
 // or describe queues for a page. Close joins them. Counting never loads a queue or keeps it loaded, and
 // adds no work to SQS requests. history.mu is never held during a call to the Gateway.

@@ -63,12 +63,12 @@ func (p *page) run(r *http.Request, do action, form input) string {
 	p.Drafts = form.Get("drafts")
 	if err == nil {
 		next = cmp.Or(next, p.Self)
-		done := cmp.Or(form.Get(fieldProgress), form.Get(fieldCaution), form.Get("do"))
+		p.Done = cmp.Or(form.Get(fieldProgress), form.Get(fieldCaution), form.Get("do"))
 		if next == p.Self && p.Drafts != "" { // A redirect would lose the drafts.
-			p.Notice, p.Caution = notice(done)
+			p.Notice, p.Caution = notice(p.Done)
 			return ""
 		}
-		return withParameter(next, "done", done)
+		return withParameter(next, "done", p.Done)
 	}
 
 	p.Refused = errors.Is(err, admin.ErrInvalidQuery) || errors.Is(err, admin.ErrNoQueue) || errors.Is(err, admin.ErrTooManySkippedGroups)

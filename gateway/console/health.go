@@ -56,13 +56,14 @@ type health struct {
 	Unserved []string
 	Pager    pager
 	Gateways *admin.GatewayList
+	Readers  readersOverview
 }
 
 func (c *Console) healthView(ctx context.Context, r *http.Request, p *page) (err error) {
 	p.template = "health"
 	p.Title = "Health"
 	p.Section = "health"
-	h := health{Version: c.opts.Version}
+	h := health{Version: c.opts.Version, Readers: c.watchReaders(slices.Collect(c.opts.Gateway.All))}
 	if c.opts.Unserved != nil {
 		if err := c.opts.Unserved(); err != nil {
 			h.Unserved, h.Pager = paginate(r, strings.Split(err.Error(), "\n"))

@@ -16,8 +16,11 @@ func (p *page) Losses(action string) []string {
 	if action == "PurgeQueue" { // With another period, other messages can be replayed.
 		return append(losses, fmt.Sprint("replay ", p.Queue.ReplayPeriod()))
 	}
-	if p.Deletes != "consumer" {
-		losses = append(losses, "topic")
+	if p.Deletes != "queue" {
+		losses = append(losses, "its consumer")
+	}
+	if p.Deletes == "topic" || p.Deletes == "" {
+		losses = append(losses, "its topic")
 	}
 	for _, s := range p.Queue.DeadLetter.Subscriptions {
 		losses = append(losses, s.Topic+" to "+s.Queue)

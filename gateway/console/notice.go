@@ -10,6 +10,9 @@ const (
 	cautionMaybeDuplicate = "maybe-duplicate"
 	cautionNewTopic       = "new-topic"
 	cautionOldMessages    = "old-messages"
+	cautionOldTopic       = "old-topic"
+	cautionRetention      = "retention"
+	cautionKeptTopic      = "kept-topic"
 )
 
 // noteSend chooses the notice that is shown after SendMessage or Publish.
@@ -37,6 +40,12 @@ func notice(action string) (text string, caution bool) {
 		return "The message was accepted. It was dropped as a duplicate if its deduplication ID was used in the last five minutes.", true
 	case cautionOldMessages:
 		return "The queue was created on an existing topic. It starts with the topic's old messages, even those that an earlier queue deleted or purged.", true
+	case cautionOldTopic:
+		return "The queue was created. Its topic existed already.", false
+	case cautionRetention:
+		return notice("attributes")
+	case cautionKeptTopic:
+		return "The queue was deleted. Its topic stays for its Topic API readers.", true
 	case cautionNewTopic:
 		return "The queue was created with a new topic, because no topic had that name. To read an existing topic, check the name.", true
 	}

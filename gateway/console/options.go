@@ -10,6 +10,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/depth"
 	"sqsgate/gateway/operator"
 	"sqsgate/internal/audit"
 	"sqsgate/partition/writes"
@@ -52,6 +53,8 @@ type Gateway interface {
 	DeadLetterQueues() map[string]bool
 	// AgeAbove returns the age of a pending message that is older than limit, or 0 if there is none.
 	AgeAbove(ctx context.Context, q *catalog.Queue, limit time.Duration) (time.Duration, error)
+	// WatchReaders returns a new watch of the Topic API readers.
+	WatchReaders() *depth.Watch
 	// FIFORate returns the messages per second that a partition of a FIFO queue accepts.
 	FIFORate() int
 	// ARN returns the ARN of a queue, and NameOfARN the queue's name in an ARN, or "".

@@ -46,6 +46,8 @@ type page struct {
 	Refused bool
 	// Drafts is the unsaved input of the page's other forms. Only forms.js reads it.
 	Drafts string
+	// Done is the argument of notice for the action that has just succeeded.
+	Done string
 	// Caution shows Notice as a warning, because the action may not have done what the user expects.
 	Caution bool
 	// Suggestions are the queue names that input fields offer for autocompletion.
@@ -55,7 +57,7 @@ type page struct {
 	incarnation uint64       // of Queue
 	ReceiveOnly bool         // Queue accepts no sends
 	Deletes     string       // what DeleteQueue would remove; see deletionOf
-	Readers     topicReaders // of the topic of Queue
+	Keepers     []string     // the readers for which a gateway's topic would stay after DeleteQueue
 	BadPolicy   error        // the defect of the queue's or topic's stored Policy
 	Data        any          // specific to each page
 }

@@ -13,6 +13,7 @@ import (
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/depth"
 )
 
 // queueCountWait is how long a queue's page waits for message counts and other optional data.
@@ -69,7 +70,7 @@ func (c *Console) ofQueue(show view) view {
 		if !c.opts.ReadOnly && !isLiveUpdate(r) { // Only then does the page have the delete dialog.
 			p.Deletes = c.deletionOf(ctx, &q)
 		}
-		p.Readers = c.readersOf(ctx, r, p)
+		p.Keepers = c.keepersOf(ctx, p)
 		return show(ctx, r, p)
 	}
 }
@@ -115,6 +116,7 @@ type queueOverview struct {
 	Retention  float64 // MessageRetentionPeriod in seconds
 	// OtherOwners names the other gateways that own the queue or its shards.
 	OtherOwners []string
+	Readers     []depth.Reader
 }
 
 // HasFixedGroups reports whether adding partitions would reorder FIFO groups, so that the gateway rejects it.
@@ -123,7 +125,7 @@ func (o queueOverview) HasFixedGroups() bool {
 	return s != nil && s.FIFORate > 0 && !s.Splits && !s.Paused
 }
 
-func (c *Console) queueView(_ context.Context, r *http.Request, p *page) error {
+func (c *Console) queueView(ctx context.Context, r *http.Request, p *page) error {
 	p.template = "queue"
 	p.Tab = "overview"
 	q, found := c.opts.Catalog.Cached(p.Queue.Name)
@@ -139,8 +141,9 @@ func (c *Console) queueView(_ context.Context, r *http.Request, p *page) error {
 	p.Data = queueOverview{
 		queueStats: c.sampler.stats(key), Scaling: c.scalingOf(&q), Series: string(series),
 		Attributes: attributeGroups(p), URL: c.queueURL(r, q.Name), OtherOwners: c.opts.Gateway.OtherOwners(&q),
-		Retention: float64(api.QueueInt(p.Queue.Attributes, api.AttrRetention)),
+		Readers: c.readersOf(&q, p.Queue), Retention: float64(api.QueueInt(p.Queue.Attributes, api.AttrRetention)),
 	}
+	c.explainRetention(ctx, p, &q)
 	p.Suggestions = c.suggestions(r, func(other *catalog.Queue) bool { return other.Topic != q.Topic && other.FIFO == q.FIFO })
 	return err
 }

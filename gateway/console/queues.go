@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/depth"
 	"sqsgate/gateway/operator"
 )
 
@@ -32,6 +33,7 @@ type queueList struct {
 	// Uncounted is how many queues are sorted last because their statistics are not known yet.
 	Uncounted int64
 	Pager     pager
+	Readers   readersOverview
 }
 
 // totals is the sum of the statistics of all queues that have been counted.
@@ -64,6 +66,7 @@ type queueRow struct {
 	Scaling         *scaling // nil if unknown
 	DeadLetterQueue string
 	IsDeadLetter    bool
+	Readers         []depth.Reader
 	retention       int64 // the reported MessageRetentionPeriod in seconds
 }
 
@@ -118,6 +121,7 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 			found = append(found, q)
 		}
 	}
+	list.Readers = c.watchReaders(all)
 	found = c.sortQueues(r, list, found)
 	found, list.Pager = paginate(r, found)
 	c.sampler.refresh(c.sampler.batches, found, rowsPerPage, rowMaxAge, countWait)
@@ -127,7 +131,7 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 		row := queueRow{
 			Queue: q, queueStats: c.sampler.stats(keyOfQueue(q)), Scaling: c.scalingOf(q),
 			DeadLetterQueue: c.opts.Gateway.NameOfARN(policy.TargetARN), IsDeadLetter: isTarget[q.Name],
-			retention: c.opts.Catalog.KnownRetention(q),
+			Readers: c.readers.Of(q), retention: c.opts.Catalog.KnownRetention(q),
 		}
 		if err := c.opts.Catalog.LastError(q.Name); err != nil {
 			row.LastError = err.Error()

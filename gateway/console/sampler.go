@@ -49,7 +49,7 @@ type sampler struct {
 	visited atomic.Int64 // when a page was last shown, as a clock.Steady value
 	usage   usage        // as of the latest sampling round; only the round method uses it
 
-	batches, sweeps, describes, describeSweeps chan struct{} // semaphores for background batches
+	batches, sweeps, describes, describeSweeps, readerSweeps chan struct{} // semaphores for background batches
 
 	// lifetime is canceled by close. The starting mutex keeps a batch from starting concurrently with close.
 	lifetime context.Context
@@ -62,7 +62,7 @@ func newSampler(c source, serverTime func() time.Time) *sampler {
 	s := &sampler{
 		history: newHistory(serverTime), counter: c,
 		batches: make(chan struct{}, maxBatches), sweeps: make(chan struct{}, 1),
-		describes: make(chan struct{}, maxBatches), describeSweeps: make(chan struct{}, 1),
+		describes: make(chan struct{}, maxBatches), describeSweeps: make(chan struct{}, 1), readerSweeps: make(chan struct{}, 1),
 	}
 	s.usage.at = time.Now()
 	s.lifetime, s.cancel = context.WithCancel(context.Background())

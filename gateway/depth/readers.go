@@ -30,6 +30,8 @@ const (
 type readers struct {
 	broker *broker.Broker
 	limit  int // of the exported consumers of all topics
+	// idleInterval replaces readersInterval for a topic without readers.
+	idleInterval time.Duration
 
 	uncommitted, age, pending, retention, omitted *prometheus.Desc
 
@@ -51,10 +53,10 @@ type topicSample struct {
 
 type reader struct {
 	broker.TopicConsumer
-	uncommitted int64
-	age         time.Duration
-	pending     []pendingPartition
-	measured    time.Time // of the last success
+	lag      catalog.Lag
+	pending  []pendingPartition
+	measured time.Time // of the last success
+	followed time.Time // since when the measurements have had no gap
 }
 
 func newReaders(b *broker.Broker, limit int) *readers {
@@ -62,12 +64,13 @@ func newReaders(b *broker.Broker, limit int) *readers {
 		return prometheus.NewDesc(name, help, append([]string{"topic", "consumer"}, labels...), nil)
 	}
 	return &readers{
-		broker:      b,
-		limit:       limit,
-		topics:      make(map[topicKey]topicSample),
-		uncommitted: desc("sqsgate_reader_uncommitted_messages", "Stored messages that a Topic API consumer has not committed."),
-		age:         desc("sqsgate_reader_oldest_message_age_seconds", "Age of the oldest of those messages, or 0 if there is none. It is a lower bound if YDB does not report it."),
-		retention:   desc("sqsgate_reader_retention_seconds", "Age at which the topic can remove those messages. The series is absent if no age limits them."),
+		broker:       b,
+		limit:        limit,
+		idleInterval: readersInterval,
+		topics:       make(map[topicKey]topicSample),
+		uncommitted:  desc("sqsgate_reader_uncommitted_messages", "Stored messages that a Topic API consumer has not committed."),
+		age:          desc("sqsgate_reader_oldest_message_age_seconds", "Age of the oldest of those messages, or 0 if there is none. It is a lower bound if YDB does not report it."),
+		retention:    desc("sqsgate_reader_retention_seconds", "Age at which the topic can remove those messages. The series is absent if no age limits them."),
 		pending: desc("sqsgate_reader_pending_offset",
 			"Committed offset in a partition whose backlog does not wait for older messages elsewhere. Of each consumer, the 10 that have been unchanged longest are exported.", "partition"),
 		omitted: prometheus.NewDesc("sqsgate_reader_omitted",
@@ -104,8 +107,8 @@ func (r *readers) collect(out chan<- prometheus.Metric, queues []*catalog.Queue)
 			gauge := func(d *prometheus.Desc, value float64, labels ...string) {
 				out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, append([]string{q.Topic, c.Name}, labels...)...)
 			}
-			gauge(r.uncommitted, float64(c.uncommitted))
-			gauge(r.age, c.age.Seconds())
+			gauge(r.uncommitted, float64(c.lag.Uncommitted))
+			gauge(r.age, c.lag.Age.Seconds())
 			for _, p := range c.pending[:min(len(c.pending), partitionsPerReader)] {
 				gauge(r.pending, float64(p.committed), strconv.FormatInt(p.id, 10))
 			}
@@ -143,7 +146,7 @@ func (r *readers) due(queues []*catalog.Queue) (due []*catalog.Queue) {
 			continue
 		}
 		topics[key] = r.topics[key]
-		if time.Since(topics[key].tried) >= readersInterval {
+		if age := time.Since(topics[key].tried); age >= r.idleInterval || (age >= readersInterval && len(topics[key].readers) > 0) {
 			due = append(due, q)
 		}
 	}
@@ -172,7 +175,7 @@ func (r *readers) refreshTopic(ctx context.Context, q *catalog.Queue) error {
 	defer r.mu.Unlock()
 	sample := r.topics[topicKeyOf(q)]
 	isNews := err != nil && !sample.failing && !errors.Is(err, catalog.ErrNotFound)
-	if list != nil {
+	if list != nil || errors.Is(err, catalog.ErrNotFound) {
 		sample.readers = list
 	}
 	sample.tried = time.Now()
@@ -195,9 +198,12 @@ func (r *readers) measure(ctx context.Context, q *catalog.Queue, list []reader) 
 				return err
 			}
 
-			c.measured = time.Now()
-			c.uncommitted = lag.Uncommitted
-			c.age = lag.Age
+			now := time.Now()
+			if now.Sub(c.measured) >= depthMaxAge {
+				c.followed = now
+			}
+			c.measured = now
+			c.lag = lag
 			c.pending = pendingPartitions(&lag, c.pending, c.measured)
 			return nil
 		})
@@ -211,8 +217,10 @@ func (r *readers) admit(key topicKey, consumers []broker.TopicConsumer) []reader
 	defer r.mu.Unlock()
 	sample := r.topics[key]
 	room := r.limit + len(sample.readers)
-	for _, other := range r.topics {
-		room -= len(other.readers)
+	if len(consumers) > 0 { // Most topics have no reader.
+		for _, other := range r.topics {
+			room -= len(other.readers)
+		}
 	}
 
 	var list []reader

@@ -115,16 +115,16 @@ func TestConsoleAsksBeforeDeletedMessagesAreLost(t *testing.T) {
 		s.WantDrained("q", "deleted")
 		testcheck.Elapse(200 * time.Second)
 		v := s.OpenConsole(console.Options{})
-		v.Post("/ui/queues/q", "do", "attributes", "YdbTopicRetentionSeconds", "300")
+		v.Post("/ui/queues/q", "do", "attributes", "YdbTopicRetentionSeconds", "300", "erase", "300")
 
-		for _, field := range []string{"YdbTopicRetentionSeconds", "MessageRetentionPeriod"} {
-			want := field + ": 1 message can be replayed now, but not with a period of 1 min."
+		for field, effect := range map[string]string{"YdbTopicRetentionSeconds": "This shortens the topic's retention from 5 min to 1 min. ", "MessageRetentionPeriod": ""} {
+			want := field + ": " + effect + "1 message can be replayed now, but not with a period of 1 min."
 			if got := problemsOf(v, "/ui/queues/q", "do=attributes&"+field+"=60"); got != want {
 				t.Errorf("got %q, want %q", got, want)
 			}
 		}
 
-		const both = "YdbTopicRetentionSeconds: Meanwhile, this was changed to “300”. 1 message can be replayed now"
+		const both = "YdbTopicRetentionSeconds: Meanwhile, this was changed to “300”. This shortens"
 		if got := problemsOf(v, "/ui/queues/q", "do=attributes&YdbTopicRetentionSeconds=60&was.YdbTopicRetentionSeconds=900"); !strings.HasPrefix(got, both) {
 			t.Errorf("got %q, want %q", got, both)
 		}
@@ -142,7 +142,8 @@ func TestConsoleAsksForEachQueueOfTheTopic(t *testing.T) {
 		testcheck.Elapse(200 * time.Second)
 		v := s.OpenConsole(console.Options{})
 
-		const want = "YdbTopicRetentionSeconds: The queue ev has the same topic. 1 message can be replayed now, but not with a period of 1 min."
+		const want = "YdbTopicRetentionSeconds: This shortens the topic's retention from 1 d to 1 min. " +
+			"The queue ev has the same topic. 1 message can be replayed now, but not with a period of 1 min."
 		if got := problemsOf(v, "/ui/queues/ev@live", "do=attributes&YdbTopicRetentionSeconds=60"); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}

@@ -14,7 +14,6 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/console"
 	"sqsgate/internal/audit"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
@@ -239,20 +238,6 @@ func TestActionsOnReadersAreAudited(t *testing.T) {
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("got the records\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
-		}
-	})
-}
-
-func TestConsoleShowsReaders(t *testing.T) {
-	t.Parallel()
-	runSplitQueue(t, "", func(t *testing.T, l *splitQueue) {
-		browser := l.b.OpenConsole(console.Options{})
-		browser.WantPage(http.StatusOK, "/ui/queues/"+ledgerQueue, "Topic API readers", "not connected", "96 messages", "waits for partitions 0, 1")
-		browser.WantPage(http.StatusOK, "/ui/queues/"+ledgerQueue+"/partitions", "These readers keep the topic: ledger", "sqsgate readers drop orders.fifo")
-
-		l.apply("drop?reader=ledger")
-		if page := browser.WantPage(http.StatusOK, "/ui/queues/"+ledgerQueue); strings.Contains(page, "sqsgate readers") {
-			t.Error("the page of a queue without readers mentions them")
 		}
 	})
 }

@@ -1,0 +1,82 @@
+package depth
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"sqsgate/gateway/broker"
+	"sqsgate/gateway/catalog"
+)
+
+const (
+	// stallTime is how long the alert SqsgateReaderStalled lets the offset of a pendingPartition stay the same.
+	stallTime = 11 * time.Minute
+	// watchedReaders limits the readers of all topics in a Watch.
+	watchedReaders = 10_000
+)
+
+// Watch measures the Topic API readers of topics as Metrics does, and applies the alert's rule itself. It reads no message
+// and asks no other gateway. It is safe for concurrent use.
+type Watch struct{ readers *readers }
+
+// Reader is the latest measurement of a Topic API reader.
+type Reader struct {
+	Name string
+	catalog.Lag
+	// Stuck is a partition with a backlog for which the reader is not connected, or commits nothing. It is nil if there is none.
+	Stuck *catalog.PartitionLag
+}
+
+// NeedsAttention reports whether the reader is stuck in a partition.
+func (r Reader) NeedsAttention() bool { return r.Stuck != nil }
+
+// NewWatch returns a Watch that knows no reader yet. It looks for a topic's first reader once a minute.
+func NewWatch(b *broker.Broker) *Watch {
+	w := &Watch{newReaders(b, watchedReaders)}
+	w.readers.idleInterval = time.Minute
+	return w
+}
+
+// Refresh measures the readers of the queues' topics that are due, and forgets all other topics.
+func (w *Watch) Refresh(ctx context.Context, queues []*catalog.Queue) {
+	_ = w.readers.refresh(ctx, queues) // Of omits the readers that cannot be measured.
+}
+
+// RefreshTopic measures the readers of a queue's topic, unless that was tried within maxAge.
+func (w *Watch) RefreshTopic(ctx context.Context, q *catalog.Queue, maxAge time.Duration) {
+	if time.Since(w.sample(q).tried) >= maxAge {
+		_ = w.readers.refreshTopic(ctx, q) // as in Refresh
+	}
+}
+
+func (w *Watch) sample(q *catalog.Queue) topicSample {
+	w.readers.mu.Lock()
+	defer w.readers.mu.Unlock()
+	return w.readers.topics[topicKeyOf(q)]
+}
+
+// Of returns the recently measured readers of a queue's topic, in order of name. It does no I/O.
+func (w *Watch) Of(q *catalog.Queue) (list []Reader) {
+	for _, c := range w.sample(q).readers {
+		if time.Since(c.measured) < depthMaxAge {
+			list = append(list, Reader{Name: c.Name, Lag: c.lag, Stuck: c.stuck()})
+		}
+	}
+	return list
+}
+
+// stuck returns Reader.Stuck. YDB does not report the time of a commit. For an offset that has not been seen to change, the
+// age of its message therefore stands in for the time before the measurements began.
+func (c *reader) stuck() *catalog.PartitionLag {
+	for _, p := range c.pending {
+		unchanged := c.measured.Sub(p.since)
+		if !p.since.After(c.followed) && unchanged >= readersInterval {
+			unchanged = max(unchanged, p.age)
+		}
+		if !c.lag.HasSession || unchanged >= stallTime {
+			return &c.lag.Partitions[slices.IndexFunc(c.lag.Partitions, func(l catalog.PartitionLag) bool { return l.ID == p.id })]
+		}
+	}
+	return nil
+}

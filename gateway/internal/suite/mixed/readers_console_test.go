@@ -1,0 +1,167 @@
+package mixed_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/gateway/console"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
+	"sqsgate/topicclient"
+	"sqsgate/topicd"
+)
+
+const ledgerPage = "/ui/queues/" + ledgerQueue
+
+// wantAttention checks that the list of queues, Health and the queue's page all say that the reader ledger needs attention for
+// a reason, or that none of them does if the reason is "".
+func wantAttention(t *testing.T, v *teststack.Browser, reason string) {
+	t.Helper()
+	said := "The reader ledger " + reason
+	for path, mark := range map[string]string{"/ui/": "FIFO Reader ", "/ui/health": said, ledgerPage: said} {
+		text := teststack.PageText(v.WantPage(http.StatusOK, path))
+		if strings.Contains(text, mark) != (reason != "") {
+			t.Errorf("%s shows %.900s, want the reason %q", path, text, reason)
+		}
+	}
+}
+
+func TestConsoleLeadsToAStoppedReader(t *testing.T) {
+	t.Parallel()
+	eachSplitQueue(t, func(t *testing.T, l *splitQueue) {
+		l.a.Drain(ledgerQueue)
+		testcheck.Elapse(time.Minute)
+		var reads atomic.Int64
+		stopCounting := l.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if p.Method == "StreamRead" && p.Path == ledgerTopic {
+				reads.Add(1)
+			}
+			return topicd.Fault{}
+		})
+		a, b := l.a.OpenConsole(console.Options{}), l.b.OpenConsole(console.Options{})
+		for _, v := range []*teststack.Browser{a, b} {
+			v.WantPage(http.StatusOK, "/ui/health", "The reader ledger is not connected. Its oldest message in partition 0 has waited for",
+				"Start it. If it stops again, look at that message: sqsgate readers peek orders.fifo ledger --partition 0")
+		}
+		stopCounting()
+		if reads.Load() > 0 {
+			t.Error("finding the reader has opened a read session")
+		}
+
+		wantAttention(t, a, "is not connected")
+		page := b.WantPage(http.StatusOK, ledgerPage, "ledger another application 96", "waits for partitions 0, 1")
+		if n := strings.Count(page, "<table>"); n != 1 {
+			t.Errorf("the queue's page has %d tables, want one", n)
+		}
+
+		l.wantRead("ledger", l.sent)
+		testcheck.Elapse(30 * time.Second)
+		wantAttention(t, a, "")
+		wantAttention(t, b, "")
+	})
+}
+
+func TestConsoleMarksAConnectedReaderByTheAlertsRule(t *testing.T) {
+	t.Parallel()
+	runSplitQueue(t, "", func(t *testing.T, l *splitQueue) {
+		testcheck.Elapse(20 * time.Minute)
+		r := l.open(topicclient.ReaderOptions{Consumer: "ledger"})
+		defer closeSDK(t, r)
+		testcheck.Elapse(time.Second)
+
+		// One measurement cannot tell a stuck reader from one that is catching up.
+		v := l.b.OpenConsole(console.Options{})
+		wantAttention(t, v, "")
+		testcheck.Elapse(30 * time.Second)
+		wantAttention(t, v, "makes no progress")
+
+		// The loop commits the first message when it asks for the second.
+		handled := 0
+		for _, err := range r.Messages(t.Context()) {
+			testcheck.Must(t, err)
+			handled++
+			if handled == 1 {
+				continue
+			}
+			for range 10 {
+				testcheck.Elapse(time.Minute)
+				wantAttention(t, v, "")
+			}
+			testcheck.Elapse(2 * time.Minute)
+			wantAttention(t, v, "makes no progress")
+			break
+		}
+	})
+}
+
+func TestConsoleShowsATopicThatStaysForItsReaders(t *testing.T) {
+	t.Parallel()
+	runSplitQueue(t, "", func(t *testing.T, l *splitQueue) {
+		const kept = "Topics of deleted queues"
+		l.add(topicclient.ReaderOptions{Consumer: "archive"})
+		v := l.b.OpenConsole(console.Options{})
+		v.WantPage(http.StatusOK, ledgerPage+"/partitions", "These readers keep the topic: archive , ledger", "sqsgate readers drop orders.fifo")
+		deleteQueue := func() string { return v.Post(ledgerPage, "do", "delete", "confirm", ledgerQueue) }
+
+		v.WantPage(http.StatusOK, deleteQueue(), "The queue was deleted. Its topic stays for its Topic API readers.", kept,
+			"orders.fifo archive not connected", "orders.fifo ledger not connected", " 96 ")
+		l.a.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/health", "The topic of the deleted queue orders.fifo The reader archive is not connected")
+
+		created := v.Post("/ui/", "do", "create", "name", ledgerQueue, "YdbMaxActivePartitions", "2")
+		v.WantPage(http.StatusOK, created, "has inherited the topic's settings, and its 3 active partitions", "get its messages too: archive , ledger .")
+		if strings.Contains(v.WantPage(http.StatusOK, "/ui/"), kept) {
+			t.Error("the topic of an existing queue is listed as that of a deleted one")
+		}
+
+		deleteQueue()
+		for i, reader := range []string{"archive", "ledger"} {
+			l.apply("drop?reader=" + reader)
+			testcheck.Elapse(30 * time.Second)
+			page := v.WantPage(http.StatusOK, "/ui/")
+			if strings.Contains(page, reader) || strings.Contains(page, kept) != (i == 0) {
+				t.Errorf("after the drop of %s, the list shows %s", reader, teststack.PageText(page))
+			}
+		}
+	})
+}
+
+func TestListDoesNotWaitForTheReadersOfManyQueues(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		const queues, last = 51, "/local/q150"
+		for i := range queues {
+			s.CreateQueue(fmt.Sprint("q", 100+i), nil)
+		}
+		s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: last, AddConsumers: []*Ydb_Topic.Consumer{{Name: "ledger"}}})
+		s.Send("q150", "unread")
+
+		var describes atomic.Int64
+		defer s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if _, isRequest := p.Message.(*Ydb_Topic.DescribeTopicRequest); !isRequest || p.Path != last {
+				return topicd.Fault{}
+			}
+			describes.Add(1)
+			return topicd.Fault{Delay: time.Second}
+		})()
+
+		v := s.OpenConsole(console.Options{})
+		began := time.Now()
+		v.WantPage(http.StatusOK, "/ui/")
+		if took := time.Since(began); took > 0 {
+			t.Errorf("the list has waited for %v", took)
+		}
+		for range 7 {
+			testcheck.Elapse(3 * time.Second)
+			v.WantPage(http.StatusOK, "/ui/", "A Topic API reader needs attention in q150 .")
+		}
+		if n := describes.Load(); n > 3 {
+			t.Errorf("eight pages have described the topic %d times, want at most three times", n)
+		}
+	})
+}
