@@ -3,6 +3,7 @@ package ydb
 import (
 	"math"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -39,6 +40,11 @@ const (
 	versionAttribute = "_version"
 	gatewayVersion   = "1397838663" // "SQSG"
 	readerVersion    = "1397838674" // "SQSR"
+
+	// Release 0.22 marked a reader with the time at which it began: as its _version in Unix seconds, or within this range
+	// of read_from.
+	firstTimedVersion                     = 1_600_000_000
+	firstTimedReadFrom, lastTimedReadFrom = 100_000_000, 699_999_998
 
 	// queueReadFrom is the read_from of a queue's consumer that has no version. It lies in 1992. A later one is no mark.
 	queueReadFrom = 700_000_000
@@ -86,7 +92,11 @@ func ReaderMark() map[string]string { return map[string]string{versionAttribute:
 
 // AddedByReader reports whether c has a reader's mark, and no mark of a queue. c may be nil.
 func AddedByReader(c *Ydb_Topic.Consumer) bool {
-	return !IsQueueConsumer(c) && (c.GetAttributes()[versionAttribute] == readerVersion || hasTimedMark(c))
+	version := c.GetAttributes()[versionAttribute]
+	began, _ := strconv.ParseInt(version, 10, 64) // Anything but a number counts as no mark.
+	readFrom := c.GetReadFrom().GetSeconds()
+	hasTimedMark := began >= firstTimedVersion || (readFrom >= firstTimedReadFrom && readFrom <= lastTimedReadFrom)
+	return (version == readerVersion || hasTimedMark) && !IsQueueConsumer(c)
 }
 
 // ClearReadFrom returns the change that removes a consumer's start time.
