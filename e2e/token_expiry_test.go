@@ -25,7 +25,7 @@ import (
 )
 
 // TestTokenExpiresUnderLoad sends, receives and deletes across several token lifetimes. topicd ends
-// a session that uses an expired token, so the sessions survive only if they get the new ones.
+// a write session that uses an expired token, so the sessions survive only if they get the new ones.
 func TestTokenExpiresUnderLoad(t *testing.T) {
 	t.Parallel()
 	const lifetime = 4 * time.Second

@@ -81,7 +81,7 @@ func (s *scriptedStream) RecvMsg(m any) error {
 	return nil
 }
 
-// A stream rejects messages after its token has expired, unless the token was updated.
+// A write session rejects messages after its token has expired, unless the token was updated. A read session goes on.
 func TestStreamsEndWithTheirTokens(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1000, 0)
@@ -94,8 +94,8 @@ func TestStreamsEndWithTheirTokens(t *testing.T) {
 		}
 		return token
 	}
-	update := func(token string) *Ydb_Topic.StreamReadMessage_FromClient {
-		return &Ydb_Topic.StreamReadMessage_FromClient{ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_UpdateTokenRequest{
+	update := func(token string) *Ydb_Topic.StreamWriteMessage_FromClient {
+		return &Ydb_Topic.StreamWriteMessage_FromClient{ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_UpdateTokenRequest{
 			UpdateTokenRequest: &Ydb_Topic.UpdateTokenRequest{Token: token},
 		}}
 	}
@@ -105,12 +105,12 @@ func TestStreamsEndWithTheirTokens(t *testing.T) {
 		t.Fatal("the token is not valid")
 	}
 	stream := &tokenStream{ServerStream: client, auth: tok, until: until}
-	receive := func(m *Ydb_Topic.StreamReadMessage_FromClient) codes.Code {
+	receive := func(m *Ydb_Topic.StreamWriteMessage_FromClient) codes.Code {
 		client.next = m
-		return status.Code(stream.RecvMsg(new(Ydb_Topic.StreamReadMessage_FromClient)))
+		return status.Code(stream.RecvMsg(new(Ydb_Topic.StreamWriteMessage_FromClient)))
 	}
 	now = now.Add(defaultTokenLifetime - time.Second)
-	if code := receive(new(Ydb_Topic.StreamReadMessage_FromClient)); code != codes.OK {
+	if code := receive(new(Ydb_Topic.StreamWriteMessage_FromClient)); code != codes.OK {
 		t.Errorf("before the end: %v", code)
 	}
 	if code := receive(update("x")); code != codes.Unauthenticated {
@@ -120,12 +120,23 @@ func TestStreamsEndWithTheirTokens(t *testing.T) {
 		t.Errorf("a new token: %v", code)
 	}
 	now = now.Add(defaultTokenLifetime - time.Second)
-	if code := receive(new(Ydb_Topic.StreamReadMessage_FromClient)); code != codes.OK {
+	if code := receive(new(Ydb_Topic.StreamWriteMessage_FromClient)); code != codes.OK {
 		t.Errorf("with the new token: %v", code)
 	}
 	now = now.Add(time.Second)
-	if code := receive(new(Ydb_Topic.StreamReadMessage_FromClient)); code != codes.Unauthenticated {
+	if code := receive(new(Ydb_Topic.StreamWriteMessage_FromClient)); code != codes.Unauthenticated {
 		t.Errorf("after the end: %v", code)
+	}
+
+	client.next = new(Ydb_Topic.StreamReadMessage_FromClient)
+	if err := stream.RecvMsg(new(Ydb_Topic.StreamReadMessage_FromClient)); err != nil {
+		t.Errorf("a read session after the end: %v", err)
+	}
+	client.next = &Ydb_Topic.StreamReadMessage_FromClient{ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_UpdateTokenRequest{
+		UpdateTokenRequest: &Ydb_Topic.UpdateTokenRequest{Token: "x"},
+	}}
+	if code := status.Code(stream.RecvMsg(new(Ydb_Topic.StreamReadMessage_FromClient))); code != codes.Unauthenticated {
+		t.Errorf("a read session with a wrong new token: %v", code)
 	}
 }
 
