@@ -48,6 +48,22 @@ func (c *Control) StaleDescriptions(path string, count int) (undo func()) {
 	return c.addDescribeFault(&describeFault{name: faultStale, scope: path, left: count})
 }
 
+// WriteInTransactions makes all further writes to the present partitions of a topic count as those of transactions. Under a
+// profile, they leave last_write_time as it is. From 25.3.1.6, only a compaction then advances it, and that needs 300 blobs
+// or 8 MiB. Source: ydb/core/persqueue/pqtablet/partition/partition.cpp, CommitWriteOperations.
+func (c *Control) WriteInTransactions(path string) error {
+	_, t, err := c.topic(path)
+	if err != nil {
+		return err
+	}
+	for _, p := range t.partitions() {
+		p.mu.Lock()
+		p.beforeTransactionsMs = p.lastWriteMs()
+		p.mu.Unlock()
+	}
+	return nil
+}
+
 func (c *Control) addDescribeFault(f *describeFault) (undo func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

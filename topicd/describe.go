@@ -1,6 +1,7 @@
 package topicd
 
 import (
+	"cmp"
 	"maps"
 	"strconv"
 	"time"
@@ -96,7 +97,7 @@ func (p *partition) location() *Ydb_Topic.PartitionLocation {
 func (p *partition) lastWriteMs() int64 {
 	if p.topic.srv.rules.cluster {
 		started := min(p.startedMs.Load(), p.topic.srv.now().UnixMilli()) // The clock may have been set back since.
-		return max(p.lastWriteTime(), started)
+		return max(cmp.Or(p.beforeTransactionsMs, p.lastWriteTime()), started)
 	}
 	return p.lastWriteTime()
 }

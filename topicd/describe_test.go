@@ -118,7 +118,7 @@ func TestDescribeReadFrom(t *testing.T) {
 }
 
 func TestDescribeUnnamedReader(t *testing.T) {
-	for profile, wantHost := range map[Profile]string{"": "", ProfileNewest: "127.0.0.1"} {
+	for profile, wantHost := range map[Profile]string{"": "127.0.0.1", ProfileNewest: "127.0.0.1"} {
 		ts := start(t, Options{Profile: profile})
 		ts.createTopic(t, "t", 1, "c")
 		ts.awareReader(t, "c").accept(0)
@@ -188,6 +188,24 @@ func TestChangefeedBounds(t *testing.T) {
 			if !bytes.Equal(got.GetFromBound(), []byte(bounds[i])) || !bytes.Equal(got.GetToBound(), []byte(bounds[i+1])) {
 				t.Errorf("partition %d has the range %v", i, got)
 			}
+		}
+	})
+}
+
+func TestTransactionsLeaveLastWriteTime(t *testing.T) {
+	control := NewControl()
+	virtual(t, Options{Profile: ProfileNewest, Control: control}, func(t *testing.T, ts *testServer) {
+		ts.createTopic(t, "t", 1)
+		testcheck.Sleep(time.Minute)
+		written := time.Now()
+		ts.fill(t, "t", 0, 1)
+
+		testcheck.Must(t, control.WriteInTransactions("t"))
+		testcheck.Sleep(time.Hour)
+		ts.fill(t, "t", 0, 1)
+		stats := ts.describePartition(t, 0).GetPartitionStats()
+		if !stats.GetLastWriteTime().AsTime().Equal(written) || stats.GetBytesWritten().GetPerMinute() == 0 {
+			t.Errorf("got %v, want the time %v, and bytes in the last minute", stats, written)
 		}
 	})
 }

@@ -97,7 +97,7 @@ func (s *Server) serveRead(ctx context.Context, stream readStream) error {
 // readerName returns the name under which DescribeConsumer shows a session. YDB uses the client's address for one
 // that has no name (ydb/services/persqueue_v1/actors/read_session_actor.cpp, RegisterSession).
 func (s *Server) readerName(ctx context.Context, init *Ydb_Topic.StreamReadMessage_InitRequest) string {
-	if init.GetReaderName() != "" || !s.rules.cluster {
+	if init.GetReaderName() != "" {
 		return init.GetReaderName()
 	}
 	if p, ok := peer.FromContext(ctx); ok && p.Addr != nil {

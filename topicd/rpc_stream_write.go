@@ -1,6 +1,7 @@
 package topicd
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -11,9 +12,9 @@ import (
 
 // StreamWrite serves one write session.
 //
-// The init request may have a producer_id alone or with an equal message_group_id; the partition is then chosen
-// by the ID's MD5 hash and stored. It may have a producer_id with partition_id or partition_with_generation. It
-// may also have no producer_id, optionally with a partition, which disables deduplication. Each WriteRequest
+// The init request may have a producer_id, a message_group_id that stands for it, or both if they are equal; the partition
+// is then chosen by the ID's MD5 hash and stored. It may have a producer_id with partition_id or partition_with_generation.
+// It may also have neither ID, optionally with a partition, which disables deduplication. Each WriteRequest
 // gets one WriteResponse after the sync.
 //
 // The server stops reading the stream at 1,000,000 bytes in flight per session or 30 MB per partition. Metadata
@@ -113,11 +114,12 @@ func (s *Server) initWrite(ctx context.Context, first *writeFromClient) (*writeS
 	if err != nil {
 		return nil, err
 	}
+	producer := cmp.Or(init.GetProducerId(), init.GetMessageGroupId())
 	var wanted *int64
 	switch p := init.GetPartitioning().(type) {
 	case nil:
 	case *Ydb_Topic.StreamWriteMessage_InitRequest_MessageGroupId:
-		if p.MessageGroupId != init.GetProducerId() {
+		if p.MessageGroupId != producer {
 			return nil, errInitForm()
 		}
 	case *Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId:
@@ -134,11 +136,11 @@ func (s *Server) initWrite(ctx context.Context, first *writeFromClient) (*writeS
 	if err != nil {
 		return nil, err
 	}
-	if err := t.checkWriter(init.GetProducerId()); err != nil {
+	if err := t.checkWriter(producer); err != nil {
 		return nil, err
 	}
 	session := newWriteSession(t, s.sessionID(""))
-	session.producer = init.GetProducerId()
+	session.producer = producer
 	session.loan = s.loanFor(ctx)
 	if n := len(session.producer); n > maxProducerBytes {
 		return nil, badRequest("producer_id is limited to %d bytes, got %d", maxProducerBytes, n)

@@ -22,6 +22,7 @@ type topic struct {
 	gone           atomic.Bool                 // set by the committer when the drop is applied
 	throttleLogged atomic.Bool                 // the first throttled write has been logged
 	charged        atomic.Int64                // bytes of all reads under a profile
+	unnamedWriters atomic.Int64                // sessions without a producer ID that have got their partitions in turn
 
 	mu       sync.Mutex
 	groups   map[string]*group    // by consumer

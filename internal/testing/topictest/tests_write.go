@@ -110,6 +110,32 @@ func writeTests() []behaviour {
 				}
 			}
 		}},
+		// persqueue_ut.cpp DisableWrongSettings
+		{"a message group stands for a missing producer ID", func(s *subject) {
+			s.create(nil)
+			w := s.open(func(i *writeInit) {
+				i.Partitioning = &Ydb_Topic.StreamWriteMessage_InitRequest_MessageGroupId{MessageGroupId: "g"}
+			})
+			if w.status != Ydb.StatusIds_SUCCESS {
+				s.Errorf("status %v, want SUCCESS", w.status)
+			}
+		}},
+		// persqueue_ut.cpp DisableDeduplication
+		{"writers without an ID get the partitions in turn", func(s *subject) {
+			const partitions = 3
+			s.create(func(r *Ydb_Topic.CreateTopicRequest) {
+				r.PartitioningSettings = &Ydb_Topic.PartitioningSettings{MinActivePartitions: partitions}
+			})
+			for round := range 3 {
+				chosen := map[int64]bool{}
+				for range partitions {
+					chosen[s.open(func(*writeInit) {}).init.GetPartitionId()] = true
+				}
+				if len(chosen) != partitions {
+					s.Errorf("round %d: the writers got %v, want all %d partitions", round, chosen, partitions)
+				}
+			}
+		}},
 		// write_session_actor.cpp Handle(TEvWrite), PrepareRequest
 		{"write requests that make no sense end the session with BAD_REQUEST", func(s *subject) {
 			s.create(func(r *Ydb_Topic.CreateTopicRequest) {
