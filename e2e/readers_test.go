@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -43,8 +44,15 @@ func TestOperatorMovesAndDropsAReader(t *testing.T) {
 	if cluster() != "" {
 		t.Skip("the test splits a queue by raising its minimum of partitions, which a cluster may only store")
 	}
-	l := startLedgerDrill(t)
+	for name, flags := range map[string][]string{"main": {"--topicd-profile", string(topicd.ProfileMain)}, "no profile": {}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			moveAndDropReader(t, startLedgerDrill(t, flags))
+		})
+	}
+}
 
+func moveAndDropReader(t *testing.T, l *ledgerDrill) {
 	l.sendRound()
 	l.split(2)
 	second := l.sendRound()
@@ -97,9 +105,9 @@ func TestOperatorMovesAndDropsAReader(t *testing.T) {
 	}
 }
 
-func startLedgerDrill(t *testing.T) *ledgerDrill {
+func startLedgerDrill(t *testing.T, topicdFlags []string) *ledgerDrill {
 	t.Helper()
-	f, _ := newEmptyFleet(t, "--topicd-profile", string(topicd.ProfileMain))
+	f, _ := newEmptyFleet(t, topicdFlags...)
 	l := &ledgerDrill{t: t}
 	for _, name := range f.names()[:2] {
 		f.start(name)
@@ -185,7 +193,7 @@ func (l *ledgerDrill) wantRead(want []string) {
 	}()
 
 	l.awaitReader("the reader has caught up", func(r admin.Reader) bool { return r.Connected && r.Uncommitted == 0 })
-	l.run(false, "the reader is connected", "seek", "ledger", "--to", "oldest", "--yes")
+	l.run(false, fmt.Sprintf(`the reader is connected.*-pid-%d"`, os.Getpid()), "seek", "ledger", "--to", "oldest", "--yes")
 	stop()
 	l.wantInOrder("the reader", <-read, want)
 	testcheck.Must(l.t, r.Close(l.t.Context()))

@@ -55,6 +55,8 @@ type assignment struct {
 	// These fields are explained in flow.go.
 	overflowedAt           time.Time
 	held, holdFailed, shed bool
+	// backlogAt is when the partition was assigned with unread messages, or got a large response. It is zero after a small one.
+	backlogAt time.Time
 }
 
 func (a *assignment) memory() int64 { return int64(a.bytes) + int64(len(a.queue))*fetchedOverhead }

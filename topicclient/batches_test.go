@@ -51,6 +51,7 @@ func TestBatchesKeepTheirLimits(t *testing.T) {
 		e.wantBatches(r, topicclient.BatchOptions{MaxMessages: 2, MaxWait: time.Second}, "a b", "c d", "e")
 
 		e.write(0, "aa", "bb", "c", "too large", "d")
+		testcheck.Elapse(time.Millisecond) // The first message alone would make a batch due.
 		e.wantBatches(r, topicclient.BatchOptions{MaxBytes: 4, MaxWait: time.Second}, "aa bb", "c", "too large", "d")
 
 		e.write(0, "a", "b")

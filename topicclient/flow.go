@@ -35,6 +35,12 @@ const (
 	abandonedAfter = 10 * time.Second
 	// warnAfter is how long the buffer may be full while other partitions wait, before that is logged.
 	warnAfter = 10 * time.Second
+
+	// A backlog that gets nothing for quotaWaitFrom seems to wait for its read quota, which takes less than quotaWaitUntil.
+	quotaWaitFrom, quotaWaitUntil = time.Second, time.Minute
+	// Meanwhile, the server gets 1/trickleParts of a window in each trickleInterval, up to a second window.
+	trickleParts    = 128
+	trickleInterval = 50 * time.Millisecond
 )
 
 var errHoldIgnored = errors.New("the server has not asked for the partitions")
@@ -43,6 +49,7 @@ var errHoldIgnored = errors.New("the server has not asked for the partitions")
 type flow struct {
 	credit    int64     // that the server has left; one response can overdraw it
 	fullSince time.Time // zero while the buffer has room
+	grantedAt time.Time
 	holding   bool
 	shedTo    map[int64]int64 // by partition, the offset after the last message that was shed
 	warned    repeats.Line
@@ -86,13 +93,27 @@ func (s *session) regulate(ctx context.Context, now time.Time) (credit int64) {
 	}
 
 	// One read can take all the credit, and then wait for its partition's quota. So the window is granted in two halves,
-	// which leaves the second one to the other partitions.
-	if f.credit > in.window/2 {
+	// which leaves the second one to the other partitions. If several backlogs wait, each takes the next grant, so small
+	// ones follow until one is left over.
+	switch {
+	case f.credit <= in.window/2:
+		credit = (in.window+1)/2 - min(0, f.credit)
+	case now.Sub(f.grantedAt) >= trickleInterval && s.mayTrickle(now, quotaWaitFrom):
+		credit = max(1, in.window/trickleParts, in.window-f.credit)
+	default:
 		return 0
 	}
-	credit = (in.window+1)/2 - min(0, f.credit)
 	f.credit += credit
+	f.grantedAt = now
 	return credit
+}
+
+// mayTrickle reports whether the credit may exceed the window, because a backlog has got nothing for at least the given
+// time. The mutex is held.
+func (s *session) mayTrickle(now time.Time, silence time.Duration) bool {
+	return s.flow.credit < 2*s.inbox.window && s.inbox.has(func(a *assignment) bool {
+		return a.receiving() && now.Sub(a.backlogAt) >= silence && now.Sub(a.backlogAt) < quotaWaitUntil
+	})
 }
 
 // starves reports whether the full buffer has kept messages from an idle application for some time. The mutex is held.

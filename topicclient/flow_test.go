@@ -12,6 +12,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testsize"
@@ -267,5 +268,32 @@ func TestFailingHandlersKeepNoUncompressedBatches(t *testing.T) {
 		if grown := liveHeap() - before; grown > 10<<20 || r.Stats().Failures < 100 {
 			t.Errorf("the heap has grown by %d bytes, with the statistics %+v", grown, r.Stats())
 		}
+	})
+}
+
+// A read of a blob uses up a quarter of a minute of its partition's quota, and the next read waits with its credit.
+func TestBacklogsThatWaitForTheirQuotasDelayNoOtherPartition(t *testing.T) {
+	testsize.Large(t)
+	t.Parallel()
+	const backlogs, count, size = 5, 50, 256 << 10
+	runEvents(t, topicd.Options{Profile: topicd.ProfileCloud, BlobBytes: 4 << 20}, backlogs+1, func(t *testing.T, e events) {
+		e.fill(backlogs, count, size)
+		testcheck.Must(t, e.db.Topic().Alter(t.Context(), eventsTopic,
+			topicoptions.AlterWithPartitionWriteSpeedBytesPerSecond(128<<10), topicoptions.AlterWithPartitionWriteBurstBytes(128<<10)))
+
+		// The second reader begins with the debts of the first.
+		var done tally
+		for _, seconds := range []int{5, 60} {
+			r := e.open(topicclient.ReaderOptions{})
+			stop := e.consume(r, topicclient.ConsumeOptions{Handler: slowBacklog(&done, 0)})
+			longest := e.probe(&done, seconds, backlogs)
+			t.Log("the longest delay is", longest)
+			if longest > 5*time.Second {
+				t.Errorf("the idle partition waited %v, want at most 5s", longest)
+			}
+			stop()
+			e.close(r)
+		}
+		done.wantEachOnce(t, backlogs*count+done.probes())
 	})
 }

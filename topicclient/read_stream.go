@@ -2,6 +2,8 @@ package topicclient
 
 import (
 	"context"
+	"fmt"
+	"os"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -22,6 +24,7 @@ func (r *Reader) openStream(ctx context.Context, cancel func(), partitions []int
 	init := &Ydb_Topic.StreamReadMessage_InitRequest{
 		TopicsReadSettings:        []*Ydb_Topic.StreamReadMessage_InitRequest_TopicReadSettings{{Path: r.topic, PartitionIds: partitions}},
 		Consumer:                  r.consumer.Name,
+		ReaderName:                sessionName(),
 		AutoPartitioningSupport:   true,
 		PartitionMaxInFlightBytes: uint64(r.inbox.window),
 	}
@@ -37,6 +40,12 @@ func (r *Reader) openStream(ctx context.Context, cancel func(), partitions []int
 		return err
 	})
 	return stream, err
+}
+
+// sessionName returns the name by which an operator finds the process that holds a partition.
+func sessionName() string {
+	host, _ := os.Hostname() // The process ID alone still helps.
+	return fmt.Sprintf("%s-pid-%d", host, os.Getpid())
 }
 
 // receive returns the server's next message, and separately its read response, if it is one.

@@ -142,6 +142,10 @@ func (s *session) noteData(data readResponse) {
 		if a := s.byID[id]; a != nil && !a.stopping {
 			s.inbox.noteOverflow(a)
 			a.add(entries...)
+			a.backlogAt = time.Time{}
+			if data.cost >= s.inbox.window/2 {
+				a.backlogAt = time.Now()
+			}
 		}
 	}
 }
@@ -153,6 +157,9 @@ func (s *session) noteResponse(ctx context.Context, response *fromServer) {
 			id:        start.GetPartitionSession().GetPartitionSessionId(),
 			partition: start.GetPartitionSession().GetPartitionId(),
 			committed: start.GetCommittedOffset(),
+		}
+		if start.GetPartitionOffsets().GetEnd() > a.committed {
+			a.backlogAt = time.Now()
 		}
 		a.ctx, a.cancel = context.WithCancel(ctx)
 		s.byID[a.id] = a
@@ -248,6 +255,9 @@ func (s *session) plan(ctx context.Context) (requests []*fromClient, wait time.D
 	}
 	if credit := s.regulate(ctx, now); credit > 0 {
 		requests = append(requests, creditRequest(credit))
+	}
+	if s.mayTrickle(now, 0) {
+		wait = trickleInterval
 	}
 	return requests, wait
 }

@@ -17,6 +17,7 @@ import (
 
 	"sqsgate/gateway/admin"
 	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/testing/teststack"
 	"sqsgate/internal/ydb"
@@ -65,12 +66,12 @@ func runSplitQueue(t *testing.T, profile topicd.Profile, test func(t *testing.T,
 	})
 }
 
-// eachSplitQueue runs a test under every profile, and without one. Only the two kinds of CommitOffset are quick tests.
+// eachSplitQueue runs a test under every profile, and without one. Only that and the two kinds of CommitOffset are quick tests.
 func eachSplitQueue(t *testing.T, test func(t *testing.T, l *splitQueue)) {
 	t.Helper()
-	for _, profile := range append(topicd.Profiles(), "") {
+	for _, profile := range append(topicd.Profiles(), testserver.NoProfile) {
 		t.Run(string(profile), func(t *testing.T) {
-			if profile != topicd.Profile244 && profile != topicd.ProfileNewest {
+			if profile != topicd.Profile244 && profile != topicd.ProfileNewest && profile != testserver.NoProfile {
 				testsize.Slow(t)
 			}
 			runSplitQueue(t, profile, test)
