@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/ydb"
 )
 
 // This file counts the messages of a queue that is not open. It reads only the partitions whose cached counts are outdated.
@@ -148,7 +149,7 @@ func (q *storedQueue) count(ctx context.Context, p *PartitionOverview, earlier *
 	}
 
 	if q.rules.SparesReads && !stored.isSmallRead(&p.described, earlier) {
-		return stored.countUnread(p.described.LastWrite), nil
+		return stored.countUnread(&p.described), nil
 	}
 
 	t, err := stored.loadAndCount(ctx)
@@ -184,9 +185,9 @@ func (q *storedQueue) count(ctx context.Context, p *PartitionOverview, earlier *
 
 // countUnread counts the partition from its journal and its offsets. Only the time of its last write can show that
 // messages have expired or precede read_from.
-func (p *storedPartition) countUnread(lastWrite time.Time) *partitionCount {
+func (p *storedPartition) countUnread(described *ydb.Partition) *partitionCount {
 	moves := p.moves()
-	if moves == 0 && !lastWrite.IsZero() && lastWrite.UnixMilli() < p.queue.liveSince(p.now()) {
+	if moves == 0 && described.NewestWrite(millis(p.now())).UnixMilli() < p.queue.liveSince(p.now()) {
 		p.machine.Step(p.now(), lease.Input{Kind: lease.Sweep, Upto: p.end})
 	}
 

@@ -18,11 +18,13 @@ const (
 	minHistoryStep = 5 * time.Second
 )
 
-// pastEnd is an end offset that a partition has had. No message below it was written after reachedBy.
+// pastEnd is an end offset that a partition has had.
 type pastEnd struct {
-	offset    int64
+	offset int64
+	// reachedBy is the time of the last write below offset, or a later one. After transactions, it can be earlier.
 	reachedBy time.Time
-	written   bool // reachedBy is the time of a write, not that of a tablet's restart
+	// skipped means that the consumer's start time seems to hide all messages below offset, and needed that it does not.
+	skipped, needed bool
 }
 
 type historyKey struct{ topic, topicCreated, consumer string }
@@ -36,7 +38,9 @@ type endHistory struct {
 
 type consumerHistory struct {
 	ends map[int64][]pastEnd // by partition, in ascending order; replaced, never changed
-	used time.Time
+	// readFrom is the consumer's start time, to which the ends refer.
+	readFrom time.Time
+	used     time.Time
 }
 
 // add records the description of a consumer. It returns the known ends within each partition's backlog, of which the last
@@ -53,33 +57,44 @@ func (h *endHistory) add(key historyKey, d *ydb.Description, now time.Time) map[
 		maps.DeleteFunc(h.consumers, func(_ historyKey, c consumerHistory) bool { return now.Sub(c.used) > historyLife })
 	}
 
+	if !known.readFrom.Equal(d.ReadFrom) {
+		known.ends = nil
+	}
 	ends := make(map[int64][]pastEnd)
 	for i := range d.Partitions {
 		if p := &d.Partitions[i]; p.End > max(p.Committed, p.Start) {
 			ends[p.ID] = withPresentEnd(known.ends[p.ID], p, d.ReadFrom, now)
 		}
 	}
-	h.consumers[key] = consumerHistory{ends, now}
+	h.consumers[key] = consumerHistory{ends, d.ReadFrom, now}
 	return ends
 }
 
 // withPresentEnd returns those of the earlier ends that are still useful, followed by the partition's present end.
 func withPresentEnd(earlier []pastEnd, p *ydb.Partition, readFrom, now time.Time) []pastEnd {
 	ends := slices.DeleteFunc(slices.Clone(earlier), func(e pastEnd) bool { return e.offset <= max(p.Committed, p.Start) || e.offset > p.End })
+
+	// A connected reader that has not committed would have been sent a message, if there were one that it needs. A day
+	// without traffic looks the same, unless the message is remembered.
+	hasAsked := p.Committed <= p.Start && p.Reader != "" && !readFrom.IsZero() && (p.Read >= p.End || p.BytesLastDay == 0)
+
 	last := len(ends) - 1
 	if last >= 0 && ends[last].offset == p.End {
+		ends[last].needed = ends[last].needed || p.WasRead
+		ends[last].skipped = !ends[last].needed && (ends[last].skipped || hasAsked)
 		return ends
 	}
 
-	present := pastEnd{offset: p.End, reachedBy: now, written: p.BytesLastDay > 0}
-	if !p.LastWrite.IsZero() && p.LastWrite.Before(now) {
-		present.reachedBy = p.LastWrite
-	}
+	present := pastEnd{offset: p.End, reachedBy: p.NewestWrite(now)}
+	wroteSince := p.BytesLastDay > 0 && !p.LastWrite.Before(readFrom) // Without bytes, that can be the time of a restart.
+	hasGrown := last >= 0 && now.After(readFrom)                      // Nothing else may show a transaction.
+	present.needed = p.WasRead || wroteSince || hasGrown
+	present.skipped = !present.needed && (present.reachedBy.Before(readFrom) || hasAsked)
 
 	// The latest end is replaced until it is a step away from the one before, unless the skipped messages end there.
 	if last > 0 {
 		step := max(minHistoryStep, now.Sub(ends[0].reachedBy)/historySteps)
-		endsSkipped := ends[last].reachedBy.Before(readFrom) && !present.reachedBy.Before(readFrom)
+		endsSkipped := ends[last].skipped && !present.skipped
 		if ends[last].reachedBy.Sub(ends[last-1].reachedBy) < step && !endsSkipped {
 			ends = ends[:last]
 		}

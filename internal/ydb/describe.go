@@ -60,8 +60,10 @@ type Partition struct {
 	// inactive partition is final. The fields from Start to BytesLastDay are set only if
 	// DescribeRequest.Stats is requested.
 	Start, End  int64
-	StoredBytes int64     // 0 = unknown; see ReadBound.AverageBytes
-	LastWrite   time.Time // zero if unknown; reset when the partition's tablet restarts
+	StoredBytes int64 // 0 = unknown; see ReadBound.AverageBytes
+	// LastWrite is zero if it is unknown, and is reset when the partition's tablet restarts. Transactions can write later
+	// messages; see NewestWrite.
+	LastWrite time.Time
 	// The sums of the written bytes begin at 0 when the partition's tablet restarts.
 	BytesLastMinute, BytesLastHour, BytesLastDay int64
 
@@ -70,7 +72,20 @@ type Partition struct {
 	CommittedLag time.Duration // the age of the message at Committed; 0 if there is none, or if the server does not report it
 	Read         int64         // the offset after the last message that the server has sent to a reader
 	Reader       string        // names the read session that holds the partition; empty if there is none
-	NoTraffic    bool          // nothing was written, or sent to the consumer, in the last day or since the tablet restarted
+	WasRead      bool          // the consumer was sent messages in the last day, and since the tablet restarted
+}
+
+// NewestWrite returns LastWrite, unless that is unknown or the other statistics show a later write, as they can after a
+// transaction. It then returns now, which is the server's time.
+func (p *Partition) NewestWrite(now time.Time) time.Time {
+	age := now.Sub(p.LastWrite)
+	inSum := func(bytes int64, window time.Duration) bool { return bytes > 0 && age > 2*window } // A sum covers up to two windows.
+	hasLater := inSum(p.BytesLastMinute, time.Minute) || inSum(p.BytesLastHour, time.Hour) || inSum(p.BytesLastDay, 24*time.Hour) ||
+		(p.CommittedLag > 0 && age > p.CommittedLag+time.Minute) // The minute allows for the age of the description.
+	if p.LastWrite.IsZero() || hasLater {
+		return now
+	}
+	return p.LastWrite
 }
 
 // Describe describes a topic. Always use it instead of the raw RPCs, because DescribeTopic and
@@ -249,7 +264,7 @@ func (d *Description) addConsumer(ctx context.Context, topics Ydb_Topic_V1.Topic
 		p.CommittedLag = position.GetMaxCommittedTimeLag().AsDuration()
 		p.Read = position.GetLastReadOffset()
 		p.Reader = position.GetReaderName()
-		p.NoTraffic = info.GetPartitionStats().GetBytesWritten().GetPerDay() == 0 && position.GetBytesRead().GetPerDay() == 0
+		p.WasRead = position.GetBytesRead().GetPerDay() > 0
 	}
 	d.ReadFrom = ReadFrom(result.GetConsumer())
 	return nil

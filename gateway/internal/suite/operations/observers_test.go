@@ -434,3 +434,18 @@ func TestCountsAreExactWhileNoQueueOfTheTopicIsInUse(t *testing.T) {
 		}
 	})
 }
+
+func TestTransactionsHideNoMessageOfAnIdleQueue(t *testing.T) {
+	t.Parallel()
+	runWithReadQuota(t, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("orders", nil)
+		s.CreateQueue("orders@billing", object{"MessageRetentionPeriod": "3600"})
+		testcheck.Must(t, s.Control.WriteInTransactions("/local/orders"))
+		testcheck.Elapse(61 * time.Minute)
+
+		s.Send("orders", strings.Repeat("x", observedBytes))
+		metrics := teststack.NewScraper(t, s, teststack.AllQueues())
+		wantBilling(t, s, metrics, time.Minute, 1, 60)
+		wantBilling(t, s, metrics, 9*time.Minute, 1, 605) // It includes an empty long poll.
+	})
+}

@@ -342,3 +342,27 @@ func TestReaderStaysStalledWhenItsQueueChangesOwner(t *testing.T) {
 		}, "0")
 	})
 }
+
+func TestTransactionsHideNoBacklog(t *testing.T) {
+	t.Parallel()
+	underEveryProfile(t, 3, func(t *testing.T, r *watchedReader) {
+		r.write(0, 5)
+		r.write(2, 5)
+		testcheck.Must(t, r.Control.WriteInTransactions("/local/orders"))
+		testcheck.Elapse(time.Hour)
+		r.add(timestamppb.Now())
+		r.wantLag(0, 0, 0)
+
+		// The reader has committed in partition 1, but never in partition 0.
+		r.write(1, 2)
+		r.commit(1, 1)
+		r.write(0, 3)
+		r.wantLag(4, 0, 1) // Without a reported age, the gateway knows only a minimum.
+		r.wantStalled(nil, "0", "1")
+
+		testcheck.Elapse(3 * time.Hour)
+		r.restartGateway()
+		r.connect(1 << 20)
+		r.wantStalled(nil, "0", "1")
+	})
+}
