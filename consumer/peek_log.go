@@ -41,9 +41,10 @@ func (c *Consumer) Spans(ctx context.Context, spec Spec, state lease.State) ([]S
 // offset is span.End if there is none.
 func (c *Consumer) FirstSince(ctx context.Context, spec Spec, span Span, since time.Time) (offset int64, written time.Time, err error) {
 	log := c.newTopicClient(&spec).random(span.Partition)
-	m, err := log.At(ctx, span.From)
-	if err == nil && m != nil && millis(m.WriteTime).Before(since) {
-		m = nil
+	var m *ydb.Message
+	if since.IsZero() {
+		m, err = log.At(ctx, span.From)
+	} else {
 		err = log.Since(ctx, span.From, span.End, since, func(first *ydb.Message) bool {
 			m = first
 			return false

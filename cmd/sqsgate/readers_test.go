@@ -40,6 +40,8 @@ func TestReadersCommands(t *testing.T) {
 		{"seek q r --yes", "", "^$", exitUsage, "--to"},
 		{"seek q r --to= --yes", "", "^$", exitUsage, "--to"},
 		{"seek q r --to latest --yes", "", "^$", exitUsage, `--to is "latest".*oldest or end`},
+		{"seek q r --to 0 --yes", "", "^$", exitUsage, `--to is "0".*oldest.*end`},
+		{"seek q r --to 2999-01-01 --yes", "", "^$", exitUsage, `--to is "2999-01-01".*oldest.*end`},
 		{"skip q r --offset 1 --yes", "", "^$", exitUsage, "--partition"},
 		{"skip q r --partition 1 --yes", "", "^$", exitUsage, "--offset"},
 	} {

@@ -98,8 +98,12 @@ func badRequest(format string, args ...any) error {
 }
 
 func (a *queueAPI) serve(handle func(context.Context, *http.Request) (any, error)) http.HandlerFunc {
+	return a.serveWithin(apiTimeout, handle)
+}
+
+func (a *queueAPI) serveWithin(timeout time.Duration, handle func(context.Context, *http.Request) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithTimeout(r.Context(), apiTimeout)
+		ctx, cancel := context.WithTimeout(r.Context(), timeout)
 		defer cancel()
 		out, err := a.call(ctx, r, handle)
 		status := http.StatusOK

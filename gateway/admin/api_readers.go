@@ -13,6 +13,10 @@ import (
 	"sqsgate/internal/audit"
 )
 
+// ReaderTimeout bounds an action on a reader. At YDB's lowest read quota, each of its reads can wait half a minute for the
+// one before it. The admin port's write timeout is at least 80 seconds.
+const ReaderTimeout = 75 * time.Second
+
 // readerAction describes the route of an action on a reader.
 type readerAction struct {
 	name               string
@@ -39,9 +43,9 @@ func (a *queueAPI) registerReaders(r *mux.Router) {
 	} {
 		path := queue + "/{list:readers/" + action.name + "}"
 		if action.auditName != "" {
-			r.HandleFunc(path, a.serve(a.change(a.changeReader(action)))).Methods(http.MethodPost)
+			r.HandleFunc(path, a.serveWithin(ReaderTimeout, a.change(a.changeReader(action)))).Methods(http.MethodPost)
 		}
-		r.HandleFunc(path, a.serve(a.read(a.previewReader(action))))
+		r.HandleFunc(path, a.serveWithin(ReaderTimeout, a.read(a.previewReader(action))))
 	}
 }
 
@@ -125,6 +129,9 @@ func ParseSeekTime(to string, now time.Time) (int64, error) {
 	since, _ := p.period("to", now)
 	if p.err != nil {
 		return 0, badRequest("%v, or %s or %s", p.err, SeekOldest, SeekEnd)
+	}
+	if since >= now.UnixMilli() {
+		return 0, badRequest("to is %s, which is not in the past; for the first message use %s, and to skip all messages use %s", quoted(to), SeekOldest, SeekEnd)
 	}
 	return since, nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -27,9 +28,9 @@ type Readers struct {
 }
 
 // Readers returns the readers of a queue's topic. The queue may have been deleted, if a gateway has created the topic.
-// The call neither registers a queue nor adds a consumer. It returns the errors of Get.
+// name can also be the topic's absolute path. The call neither registers a queue nor adds a consumer. It returns the errors of Get.
 func (c *Catalog) Readers(ctx context.Context, name string) (*Readers, error) {
-	canonical, topic, consumer, err := c.names.Parse(name)
+	canonical, topic, consumer, err := c.names.Parse(strings.TrimPrefix(name, c.names.Root+"/"))
 	if err != nil {
 		return nil, ErrNotFound
 	}

@@ -24,6 +24,7 @@ type readerAction struct {
 	readers *catalog.Readers
 	log     broker.TopicLog
 	d       *ydb.Description // has the reader's offsets
+	now     time.Time        // on the server's clock, just before d
 	result  admin.ReaderResult
 }
 
@@ -36,6 +37,7 @@ func (o *Overview) ActOnReader(ctx context.Context, name string, r admin.ReaderR
 
 	a := &readerAction{ReaderRequest: r, readers: readers, log: broker.NewTopicLog(o.broker, &readers.Queue)}
 	a.result.Version = admin.APIVersion
+	a.now = o.broker.Catalog.ServerTime()
 	if r.Action == admin.ReaderPeek {
 		a.d, err = o.broker.Catalog.DescribeConsumer(ctx, &readers.Queue, r.Reader)
 	} else {
@@ -66,7 +68,7 @@ func (a *readerAction) run(ctx context.Context) error {
 		return a.peek(ctx)
 	}
 
-	from, err := a.offsets(ctx, a.d.ReadFrom, uncommitted)
+	from, err := a.offsets(ctx, a.d.ReadFrom, a.mayBeHidden)
 	switch {
 	case err != nil:
 		return err
@@ -84,6 +86,16 @@ func stored(p *ydb.Partition) consumer.Span {
 
 func uncommitted(p *ydb.Partition) consumer.Span {
 	return consumer.Span{Partition: p.ID, From: max(p.Committed, p.Start), End: p.End}
+}
+
+// mayBeHidden returns the uncommitted messages that the reader's start time may hide. Searching them costs a storage blob of
+// the read quota, so the span is empty if the server's age of the first one is enough.
+func (a *readerAction) mayBeHidden(p *ydb.Partition) consumer.Span {
+	span := uncommitted(p)
+	if p.Committed >= p.Start && p.CommittedLag > 0 && a.now.Add(-p.CommittedLag).After(a.d.ReadFrom) {
+		span.End = span.From
+	}
+	return span
 }
 
 // offsets returns where the messages from the time since on begin, within a span of each partition. For the zero time, it

@@ -133,7 +133,11 @@ func readResponse(res *http.Response) ([]byte, error) {
 
 // call sends a request as Open does, and decodes the JSON response within adminTimeout.
 func (c *AdminPort) call(ctx context.Context, method, path string, into any) error {
-	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
+	return c.callWithin(ctx, adminTimeout, method, path, into)
+}
+
+func (c *AdminPort) callWithin(ctx context.Context, timeout time.Duration, method, path string, into any) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	res, err := c.Open(ctx, method, path) //nolint:bodyclose // readResponse closes it
 	if err != nil {

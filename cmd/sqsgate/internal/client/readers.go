@@ -117,8 +117,8 @@ func (c *readerTarget) commandLine(action string) string {
 // act previews or applies an action, and prints the result as JSON or else with describe.
 func (c *readerTarget) act(ctx context.Context, streams Streams, method, action string, values url.Values, describe describer) (*admin.ReaderResult, error) {
 	values.Set("reader", c.Reader)
-	result, err := c.request[admin.ReaderResult](ctx, method, "readers/"+action, values)
-	if err != nil {
+	result := new(admin.ReaderResult)
+	if err := c.callWithin(ctx, admin.ReaderTimeout+adminTimeout, method, c.path("readers/"+action)+"?"+values.Encode(), result); err != nil {
 		return nil, err
 	}
 	return result, printList(streams.Stdout, c.JSON, []admin.ReaderResult{*result}, describe)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -232,5 +233,31 @@ func TestSeekOutlastsItsClient(t *testing.T) {
 		seek := "http://localhost/api/queues/" + ledgerQueue + "/readers/seek?reader=ledger&to=end"
 		port.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodPost, seek, nil))
 		l.wantRead("ledger", nil)
+	})
+}
+
+func TestReaderCommandsAcceptTheTopicsPath(t *testing.T) {
+	t.Parallel()
+	runSplitQueue(t, "", func(t *testing.T, l *splitQueue) {
+		var list admin.ReaderList
+		l.a.AdminCall(http.MethodGet, url.PathEscape(ledgerTopic)+"/readers", &list)
+		if len(list.Readers) != 1 || list.Readers[0].Uncommitted != int64(len(l.sent)) {
+			t.Errorf("got %+v, want the reader ledger with all messages", list.Readers)
+		}
+		l.a.AdminCall(http.MethodPost, url.PathEscape(ledgerTopic)+"/readers/seek?reader=ledger&to=end", new(admin.ReaderResult))
+		l.wantRead("ledger", nil)
+
+		if w := l.a.AdminDo(admin.Options{}, http.MethodGet, url.PathEscape("/other/"+ledgerQueue)+"/readers"); w.Code != http.StatusNotFound {
+			t.Errorf("for a path in another database, got %d %s, want 404", w.Code, w.Body)
+		}
+	})
+}
+
+func TestSeekRefusesThePresentAndTheFuture(t *testing.T) {
+	t.Parallel()
+	runSplitQueue(t, "", func(_ *testing.T, l *splitQueue) {
+		for _, to := range []string{"0", "0s", time.Now().UTC().Add(time.Minute).Format(time.RFC3339)} {
+			l.wantRefusal("seek?reader=ledger&to="+to, http.StatusBadRequest, "use oldest, and to skip all messages use end")
+		}
 	})
 }
