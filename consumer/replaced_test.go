@@ -62,7 +62,7 @@ func TestReplacedOwnerReportsNoState(t *testing.T) {
 			return q.ChangeVisibility(context.Background(), []consumer.VisibilityChange{{Handle: deleted.Handle, Timeout: time.Minute}})[0]
 		},
 		"delete with a handle of the successor": func(q *consumer.Queue, over, _ consumer.Received) error {
-			later := receipt.Receipt{Offset: over.Offset, Receives: 2, Epoch: 2}
+			later := receipt.Receipt{Offset: over.Offset, Receives: 2, Time: 2}
 			return q.Delete(context.Background(), []string{later.Handle(spec(false).Incarnation)})[0]
 		},
 		"return of a deleted message": func(q *consumer.Queue, _, deleted consumer.Received) error {

@@ -385,7 +385,7 @@ func (q *model) hand(in lease.Input, got []lease.Delivery) error {
 		m.repeats = 0
 		q.hide(m, q.now+in.Visibility)
 		m.leased, m.returned, m.by = m.hidden, true, nil
-		want := lease.Delivery{Offset: m.Offset, Receives: m.receives, FirstReceived: m.first, Deadline: m.until}
+		want := lease.Delivery{Offset: m.Offset, Receives: m.receives, FirstReceived: m.first, Received: m.last, Deadline: m.until}
 		if got[i] != want {
 			return fmt.Errorf("delivery %+v, want %+v", got[i], want)
 		}
@@ -437,7 +437,7 @@ func (q *model) repeat(msgs []*message, visibility int64, got []lease.Delivery) 
 		q.hide(m, min(q.now+visibility, m.last+12*3600*1000))
 		m.leased = m.hidden
 		m.repeats++
-		want := lease.Delivery{Offset: m.Offset, Receives: m.receives, FirstReceived: m.first, Deadline: m.until}
+		want := lease.Delivery{Offset: m.Offset, Receives: m.receives, FirstReceived: m.first, Received: m.last, Deadline: m.until}
 		if got[i] != want {
 			return fmt.Errorf("delivery %+v, want %+v", got[i], want)
 		}

@@ -138,7 +138,7 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 			Visibility: s.pos(t, d, 2), OwnLease: d.HasArg("own-lease"),
 		}
 	case "return":
-		in = lease.Input{Kind: lease.Return, Offset: s.pos(t, d, 0), Attempt: uint32(s.pos(t, d, 1))}
+		in = lease.Input{Kind: lease.Return, Offset: s.pos(t, d, 0), Attempt: uint32(s.pos(t, d, 1)), Received: s.int(t, d, "received", 0)}
 	case "abandon":
 		in = lease.Input{Kind: lease.Abandon, Offset: s.pos(t, d, 0), Attempt: uint32(s.pos(t, d, 1))}
 	case "hold":

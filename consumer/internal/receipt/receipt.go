@@ -5,13 +5,14 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
+	"strings"
 
 	"github.com/dchest/siphash"
 )
 
 // Receipt is what a receipt handle holds. Its text is base64url of
 //
-//	version u8 | partition uv | offset uv | receives uv | epoch uv | mac u64 | crc32c u32
+//	version u8 | partition uv | offset uv | receives uv | time uv | mac u64 | crc32c u32
 //
 // big endian, uv = unsigned varint. The MAC is SipHash-2-4 of the preceding bytes, keyed with the queue's incarnation, an ID
 // that changes when the queue is recreated. Every gateway knows the incarnation from the catalog and no client does, so a
@@ -24,8 +25,16 @@ type Receipt struct {
 	Partition int64
 	Offset    int64
 	Receives  uint32
-	Epoch     int64 // journal epoch of the partition owner that delivered the message
+	// Time is when the message was received, in ms since the epoch. It tells a receive from an undone one with the same
+	// count. Earlier releases ignore this field, and their handles have a journal epoch in it.
+	Time int64
 }
+
+// HasTime reports whether r.Time is a time. Journal epochs have at most 23 bits.
+func (r Receipt) HasTime() bool { return r.Time >= 1<<23 }
+
+// UndoPrefix turns a handle into a request to undo its receive. No handle contains a colon.
+const UndoPrefix = "uncounted:"
 
 // The errors of Parse.
 var (
@@ -53,7 +62,7 @@ func (r Receipt) Handle(key uint64) string {
 	b = binary.AppendUvarint(b, uint64(r.Partition))
 	b = binary.AppendUvarint(b, uint64(r.Offset))
 	b = binary.AppendUvarint(b, uint64(r.Receives))
-	b = binary.AppendUvarint(b, uint64(r.Epoch))
+	b = binary.AppendUvarint(b, uint64(r.Time))
 	b = binary.BigEndian.AppendUint64(b, siphash.Hash(key, receiptKey, b))
 	b = binary.BigEndian.AppendUint32(b, checksum(b))
 	return base64.RawURLEncoding.EncodeToString(b)
@@ -61,8 +70,9 @@ func (r Receipt) Handle(key uint64) string {
 
 func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
 
-// ShardOf returns the shard that a receipt handle names, without verifying the handle.
+// ShardOf returns the shard that a receipt handle names, without verifying the handle. It may have [UndoPrefix].
 func ShardOf(handle string) int {
+	handle = strings.TrimPrefix(handle, UndoPrefix)
 	var b [3]byte
 	if n, _ := base64.RawURLEncoding.Decode(b[:], []byte(handle[:min(len(handle), 4)])); n < 2 || b[0] != shardedReceiptVersion {
 		return 0
@@ -115,7 +125,7 @@ func Parse(handle string, keyOf func(partition, offset int64) uint64) (Receipt, 
 		Partition: int64(fields[0]),
 		Offset:    int64(fields[1]),
 		Receives:  uint32(fields[2]),
-		Epoch:     int64(fields[3]),
+		Time:      int64(fields[3]),
 	}
 	key := keyOf(r.Partition, r.Offset)
 	if siphash.Hash(key, receiptKey, body) != mac {

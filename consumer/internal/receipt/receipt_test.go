@@ -16,9 +16,9 @@ const testIncarnation = 1<<63 + 7
 
 func TestReceiptRoundTrip(t *testing.T) {
 	for _, r := range []Receipt{
-		{Partition: 0, Offset: 0, Receives: 1, Epoch: 1},
-		{Partition: 9, Offset: 1 << 60, Receives: 4095, Epoch: 1 << 22},
-		{Shard: 15, Partition: 9, Offset: 3, Receives: 1, Epoch: 1},
+		{Partition: 0, Offset: 0, Receives: 1, Time: 1},
+		{Partition: 9, Offset: 1 << 60, Receives: 4095, Time: 1 << 22},
+		{Shard: 15, Partition: 9, Offset: 3, Receives: 1, Time: 1},
 	} {
 		got, err := Parse(r.Handle(testIncarnation), fixedKey(testIncarnation))
 		if err != nil || got != r || ShardOf(r.Handle(testIncarnation)) != r.Shard {
@@ -28,7 +28,7 @@ func TestReceiptRoundTrip(t *testing.T) {
 }
 
 func TestReceiptRejectsGarbage(t *testing.T) {
-	good := Receipt{Partition: 1, Offset: 5, Receives: 1, Epoch: 1}.Handle(testIncarnation)
+	good := Receipt{Partition: 1, Offset: 5, Receives: 1, Time: 1}.Handle(testIncarnation)
 	for i := range good {
 		bad := []byte(good)
 		if bad[i] == 'A' {
@@ -51,7 +51,7 @@ func TestReceiptRejectsGarbage(t *testing.T) {
 // the handle does not reveal the key.
 func TestReceiptCannotBeForged(t *testing.T) {
 	const own = 0x0123456789abcdef
-	given := Receipt{Partition: 1, Offset: 5, Receives: 1, Epoch: 1}
+	given := Receipt{Partition: 1, Offset: 5, Receives: 1, Time: 1}
 	raw, err := base64.RawURLEncoding.DecodeString(given.Handle(own))
 	if err != nil {
 		t.Fatal(err)
@@ -76,7 +76,7 @@ func TestReceiptCannotBeForged(t *testing.T) {
 }
 
 func BenchmarkReceipt(b *testing.B) {
-	r := Receipt{Partition: 3, Offset: 1 << 20, Receives: 1, Epoch: 7}
+	r := Receipt{Partition: 3, Offset: 1 << 20, Receives: 1, Time: 7}
 	for b.Loop() {
 		if _, err := Parse(r.Handle(testIncarnation), fixedKey(testIncarnation)); err != nil {
 			b.Fatal(err)
@@ -85,7 +85,7 @@ func BenchmarkReceipt(b *testing.B) {
 }
 
 func FuzzReceipt(f *testing.F) {
-	f.Add(Receipt{Partition: 1, Offset: 5, Receives: 1, Epoch: 1}.Handle(testIncarnation))
+	f.Add(Receipt{Partition: 1, Offset: 5, Receives: 1, Time: 1}.Handle(testIncarnation))
 	f.Add("garbage")
 	f.Fuzz(func(t *testing.T, handle string) {
 		r, err := Parse(handle, fixedKey(testIncarnation))
