@@ -3,7 +3,6 @@ package worker
 import (
 	"context"
 	"log/slog"
-	"math/bits"
 	"slices"
 )
 
@@ -19,12 +18,10 @@ import (
 //
 // A call fails if it panics, exceeds Options.HandlerTimeout or returns the wrong number of outcomes.
 // It then deletes nothing. The Worker logs the failure, and calls the handler again with each tenth of
-// the batch, and so on. That uses up no attempts. Only a message that fails alone counts as [Unfinished],
-// or waits, if the handler has returned [Wait] after its time limit. If two do so in a row, the dependency
-// evidently hangs, and the rest of the batch waits with them.
+// the batch, and so on. That uses up no attempts. Only a message that fails alone counts as [Unfinished].
 //
-// A handler may also retry a whole batch because of one message. If that keeps happening, the Worker
-// occasionally divides the batch in the same way, to free the other messages.
+// [Wait] divides a batch too, once another call succeeds. After the time limit, one Wait applies to the whole
+// batch. [Retry] and [RetryAfter] divide nothing, so return them only for the messages that are at fault.
 //
 // A crash leaves no chance to divide a batch. So a new Worker begins with small batches of messages that were
 // received often, and under a redrive policy, a message gets a call of its own on its last allowed receive.
@@ -32,21 +29,16 @@ import (
 // every message that the Worker holds.
 type BulkHandler func(ctx context.Context, batch []Message) []Outcome
 
-const (
-	// failedBatchParts is the number of parts into which a failed batch is divided. With halves, a message that always
-	// times out would hold up the others for eleven time limits instead of four.
-	failedBatchParts = 10
-	// hangsOfAnOutage is how many messages in a row must time out alone and wait, to show that none of them is at fault.
-	hangsOfAnOutage = 2
-)
+// failedBatchParts is the number of parts into which a failed batch is divided. With halves, a message that always
+// times out would hold up the others for eleven time limits instead of four.
+const failedBatchParts = 10
 
-// handle gives outcomes to list, which are messages of j. It divides a shared call that fails, until ctx ends.
-func (w *Worker) handle(ctx context.Context, j *job, list []*delivery) {
+// handle gives outcomes to the messages of j. It divides a shared call that fails, until ctx ends.
+func (w *Worker) handle(ctx context.Context, j *job) {
 	stoppedGroups := map[string]bool{}
 	inStoppedGroup := func(d *delivery) bool { return stoppedGroups[d.message.GroupID] }
 
-	hangs := 0
-	pending := [][]*delivery{slices.Clone(list)}
+	pending := [][]*delivery{slices.Clone(j.batch)}
 	for len(pending) > 0 {
 		batch := slices.DeleteFunc(pending[0], inStoppedGroup)
 		pending = pending[1:]
@@ -54,20 +46,7 @@ func (w *Worker) handle(ctx context.Context, j *job, list []*delivery) {
 			continue
 		}
 
-		valid := w.call(ctx, batch)
-		hung := !valid && batch[0].outcome.kind == kindWait
-		switch {
-		case !hung:
-			hangs = 0
-		case len(batch) == 1:
-			hangs++
-		}
-		if hung && (hangs == hangsOfAnOutage || w.isShuttingDown()) {
-			setOutcomes(slices.Concat(pending...), batch[0].outcome)
-			return
-		}
-
-		if valid && !mayHideCulprit(batch) || len(batch) == 1 || !w.shape.pools {
+		if w.call(ctx, batch) || len(batch) == 1 || !w.shape.pools {
 			for _, d := range batch {
 				if d.queue.fifo && !d.outcome.deletes() {
 					stoppedGroups[d.message.GroupID] = true
@@ -78,23 +57,9 @@ func (w *Worker) handle(ctx context.Context, j *job, list []*delivery) {
 			pending = append(slices.Collect(slices.Chunk(batch, partSize)), pending...)
 		}
 
-		if len(pending) > 0 && !w.restartTimeLimit(ctx, j, 0) {
+		if len(pending) > 0 && !w.restartTimeLimit(ctx, j) {
 			return
 		}
-	}
-}
-
-// mayHideCulprit reports whether the handler has retried all of batch, and it is time to search for a message that
-// causes this. Only the receives 4, 8, 16 and so on search, because in an outage each part fails too.
-func mayHideCulprit(batch []*delivery) bool {
-	isDue := func(d *delivery) bool { return d.isSuspect() && bits.OnesCount(uint(d.message.ReceiveCount)) == 1 }
-	isNoRetry := func(d *delivery) bool { return d.outcome.deletes() || d.outcome.kind == kindWait }
-	return slices.ContainsFunc(batch, isDue) && !slices.ContainsFunc(batch, isNoRetry)
-}
-
-func setOutcomes(list []*delivery, o Outcome) {
-	for _, d := range list {
-		d.outcome = o
 	}
 }
 
@@ -104,10 +69,11 @@ func (w *Worker) callBulk(ctx context.Context, batch []*delivery) bool {
 
 	switch {
 	case hasTimedOut(ctx):
-		if at := slices.IndexFunc(outcomes, func(o Outcome) bool { return o.kind == kindWait }); at >= 0 {
-			setOutcomes(batch, outcomes[at])
+		at := slices.IndexFunc(outcomes, func(o Outcome) bool { return o.kind == kindWait })
+		if at < 0 {
+			return false
 		}
-		return false
+		outcomes = slices.Repeat(outcomes[at:at+1], len(batch))
 	case len(outcomes) != len(batch):
 		w.log.LogAttrs(ctx, slog.LevelError, "handler returned the wrong number of outcomes",
 			slog.String("message_id", batch[0].message.ID), slog.Int("messages", len(batch)), slog.Int("outcomes", len(outcomes)))

@@ -326,6 +326,9 @@ func TestNeighborsOfAHiddenCulpritAreHandled(t *testing.T) {
 	} {
 		for _, queue := range []string{"q", "q.fifo"} {
 			for _, maxReceives := range []int{0, 1, 3} {
+				if name == "retry" && maxReceives == 0 {
+					continue // A valid outcome divides nothing, so only the own call of a last attempt frees the neighbors.
+				}
 				bubbleCase(t, fmt.Sprint(name, "/", queue, "/", maxReceives), func(t *testing.T, s *stack) {
 					url := s.createLimited(queue, maxReceives)
 					s.sendJobs(url, 15)
@@ -350,12 +353,11 @@ func TestNeighborsOfAHiddenCulpritAreHandled(t *testing.T) {
 	}
 }
 
-// Only a batch that was retried as a whole is divided, and only now and then.
-func TestRedeliveredBatchIsDividedOnlyAfterItFails(t *testing.T) {
+func TestValidOutcomesAreAppliedAsReturned(t *testing.T) {
 	t.Parallel()
 	retry := worker.RetryAfter(time.Hour)
-	for count, callsIfRetried := range map[int]int{1: 1, 2: 1, 3: 1, 4: 3, 5: 1, 8: 3, 12: 1, 16: 3} {
-		for outcomes, calls := range map[[2]worker.Outcome]int{{worker.Ack(), worker.Ack()}: 1, {worker.Ack(), retry}: 1, {retry, retry}: callsIfRetried} {
+	for _, count := range []int{1, 3, 4, 8, 16} {
+		for _, outcomes := range [][2]worker.Outcome{{worker.Ack(), worker.Ack()}, {worker.Ack(), retry}, {retry, retry}} {
 			stubCase(t, fmt.Sprint(count, outcomes), func(_ *testing.T, s *stack, c *stub) {
 				c.deliver(5, strings.Split("0123456789", "")...) // Each gets a call of its own, because the Worker is new.
 				r := s.run(worker.Options{Client: c, QueueURL: stubURL, BulkHandler: func(_ context.Context, batch []worker.Message) []worker.Outcome {
@@ -365,7 +367,7 @@ func TestRedeliveredBatchIsDividedOnlyAfterItFails(t *testing.T) {
 				c.deliver(count, "a", "b")
 				testcheck.Sleep(5 * time.Second)
 
-				r.expectMetric("batches_total", 10+calls)
+				r.expectMetric("batches_total", 10+1)
 			})
 		}
 	}

@@ -123,7 +123,7 @@ func (w *Worker) roomLocked() int {
 		}
 	}
 
-	batches := w.opts.Concurrency - w.active
+	batches := w.opts.Concurrency - w.active - w.waits.blocked
 	byCount := (batches*limit.messages - waiting.messages) / min(w.filling.expected.messages, limit.messages)
 	byBytes := (int64(batches)*int64(limit.bytes) - int64(waiting.bytes)) / int64(w.filling.expected.bytes)
 	return int(min(int64(byCount), byBytes))

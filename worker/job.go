@@ -18,12 +18,11 @@ func (r run) last() *delivery { return r[len(r)-1] }
 type job struct {
 	cancel    context.CancelCauseFunc // cancels the handler
 	postponed bool                    // the handler is not called, because the first message keeps hanging
-	settling  sync.WaitGroup
 
-	// Guarded by Worker.mu. The goroutine of the job needs it only to change runs and batch.
-	runs    []run       // that are not yet being settled
-	batch   []*delivery // the messages of runs
-	started time.Time   // of the handler's current call, or of the next one during a pause
+	// Guarded by Worker.mu. The goroutine of the job needs it only to change them.
+	runs    []run       // once the handler has returned, without the messages that pause after Wait
+	batch   []*delivery // the messages that the handler gets
+	started time.Time   // of the handler's current call
 	stuck   bool        // the handler has outlasted both its time limit and a lease
 }
 
@@ -60,36 +59,29 @@ func (w *Worker) process(ctx, handling context.Context, j *job) {
 	if j.postponed {
 		j.first().outcome = w.postpone(handling, j.first())
 	} else {
-		w.handle(handling, j, j.batch)
+		w.handle(handling, j)
 	}
-	if len(j.waiting()) > 0 {
-		w.waitOut(ctx, handling, j)
-	}
-
 	w.returned(ctx, j)
-	w.startSettling(ctx, j, j.runs)
-	j.settling.Wait()
-	w.finished()
-}
 
-// startSettling settles runs of j independently of each other.
-func (w *Worker) startSettling(ctx context.Context, j *job, runs []run) {
-	for _, r := range runs {
-		j.settling.Go(func() {
+	var settling sync.WaitGroup
+	for _, r := range j.runs {
+		settling.Go(func() {
 			w.settle(ctx, r)
 			w.settled(ctx, r)
 		})
 	}
+	settling.Wait()
+	w.finished()
 }
 
-// restartTimeLimit prepares j for another call of the handler, after pause. It fails if ctx, the context of j, has ended.
-func (w *Worker) restartTimeLimit(ctx context.Context, j *job, pause time.Duration) bool {
+// restartTimeLimit prepares j for another call of the handler. It fails if ctx, the context of j, has ended.
+func (w *Worker) restartTimeLimit(ctx context.Context, j *job) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	if ctx.Err() != nil {
 		return false
 	}
-	j.started = time.Now().Add(pause)
+	j.started = time.Now()
 	return true
 }

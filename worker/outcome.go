@@ -54,16 +54,18 @@ func (o Outcome) deletes() bool { return o.kind == kindAck || o.kind == kindDrop
 // Ack deletes the message.
 func Ack() Outcome { return Outcome{kind: kindAck} }
 
-// Wait says that the handler cannot work now, for example because its database is down. The Worker
-// logs reason, keeps the message and its lease, and calls the handler with it again after a pause
-// that grows from 0.1 to 10 seconds. That uses up no attempt, and keeps the order of a FIFO group.
+// Wait says that the call has failed, for example because a database is down. The Worker logs reason, keeps the
+// message and the order of its FIFO group, and calls the handler again. That uses up no attempt, and holds up
+// no other group. It also applies after Options.HandlerTimeout, because a dependency can hang.
 //
-// The waiting message occupies one of the Options.Concurrency handlers, so use [RetryAfter] for a
-// failure that affects only some messages. That includes a message that always exceeds
-// Options.HandlerTimeout: Wait also applies after that limit, because a dependency can hang.
+// While other calls succeed, the pauses grow from 0.1 to 10 seconds, and the retries get at most half of the handlers.
+// While none does, the Worker retries one message per second. On sqsgate, it then also receives only one per second,
+// and after ten seconds gives its messages back uncounted, so that other Workers get them. In its first hour,
+// a message that fails beside successes is offered to them every five minutes.
 //
-// The wait ends at shutdown, and when a lease is lost, at the latest 12 hours after the receive.
-// The message then returns to the queue, and its receive has counted as an attempt.
+// Beyond 2,000 waiting messages or 64 MiB, and on servers that cannot undo a receive, each call whose messages wait counts
+// towards Options.Concurrency. On those servers, a shutdown costs the messages an attempt. A crash always does,
+// and so does the end of a lease, 12 hours after the receive. A waiting message still expires with its queue's retention.
 func Wait(reason error) Outcome { return Outcome{kind: kindWait, reason: fmt.Sprint(reason)} }
 
 // Retry makes the message visible immediately, by setting its visibility timeout to 0.

@@ -7,10 +7,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/worker"
@@ -71,34 +72,30 @@ func forEachHandlerAndQueue(t *testing.T, test func(t *testing.T, s *stack, o wo
 	}
 }
 
-// The pauses are longer than the time limit, and the outage outlasts several leases.
+// The pauses are longer than the time limit, and the outage outlasts a lease.
 func TestOutageCostsNoAttempt(t *testing.T) {
 	forEachHandlerAndQueue(t, func(t *testing.T, s *stack, o worker.Options, db *database) {
-		const messages, groups = 120, 60
+		const messages, groups = 60, 30
 		s.sendInTurns(o.QueueURL, messages, groups)
 		o.HandlerTimeout = time.Second
 		r := s.run(o)
-		testcheck.Sleep(10 * time.Second)
-		visible, inFlight := s.counts(o.QueueURL)
-		testcheck.Sleep(90 * time.Second)
+		testcheck.Sleep(5500 * time.Millisecond)
+		earlier := db.calls.Load()
+		testcheck.Sleep(40 * time.Second)
 
-		s.expect(o.QueueURL, visible, inFlight)
-		if held, _ := strconv.Atoi(inFlight); held > 50 {
-			t.Errorf("the Worker holds %d messages, want at most two batches and a response", held)
+		if calls := db.calls.Load() - earlier; calls < 38 || calls > 44 {
+			t.Errorf("%d calls in 40 seconds, want one per second, and one for each open long poll", calls)
 		}
-		if calls := db.calls.Load(); calls < 2*15 || calls > 2*28 {
-			t.Errorf("%d calls in 100 seconds, want 15 to 28 for each handler", calls)
+		if logged := r.log.Count("WARN", "cannot work now", errDown.Error()); logged != 5 {
+			t.Errorf("the wait was logged %d times, want every 10 seconds", logged)
 		}
-		if logged := r.log.Count("WARN", "cannot work now", errDown.Error()); logged < 5 || logged > 11 {
-			t.Errorf("the wait was logged %d times, want every 10 to 20 seconds", logged)
-		}
-		r.expectMetric("waiting_handlers", 2)
+		r.expectMetric("failing_messages_total", 0)
 
 		db.up.Store(true)
-		testcheck.Sleep(20 * time.Second)
+		testcheck.Sleep(5 * time.Second)
 
 		s.expect(o.QueueURL, "0", "0")
-		r.expectMetric("waiting_handlers", 0)
+		r.expectMetric("waiting_messages", 0)
 		r.expectMetric("messages_total", messages)
 		for g := range groups {
 			got := strings.Fields(db.deliveriesOf(fmt.Sprint("g", g)))
@@ -113,11 +110,10 @@ func TestOutageCostsNoAttempt(t *testing.T) {
 }
 
 // The long polls are young, so they would get any message that returns before they end.
-func TestStopEndsAWaitAndCostsOneReceive(t *testing.T) {
+func TestStopEndsAWaitAndCostsNoReceive(t *testing.T) {
 	forEachHandlerAndQueue(t, func(t *testing.T, s *stack, o worker.Options, db *database) {
 		r := s.run(o)
 		s.sendTo(o.QueueURL, "a")
-		testcheck.Sleep(time.Minute)
 		s.sendTo(o.QueueURL, "b")
 		testcheck.Sleep(100 * time.Millisecond)
 
@@ -128,13 +124,13 @@ func TestStopEndsAWaitAndCostsOneReceive(t *testing.T) {
 		}
 		s.expect(o.QueueURL, "2", "0")
 		r.expectMetric("given_back_total", 2)
-		r.expectMetric("waiting_handlers", 0)
+		r.expectMetric("waiting_messages", 0)
 
 		db.up.Store(true)
 		s.run(o)
 		testcheck.Sleep(5 * time.Second)
-		if got := db.messages(); len(got) != 2 || got[0].ReceiveCount != 2 || got[1].ReceiveCount != 2 {
-			t.Errorf("stored %+v, want both messages on their second receive", got)
+		if got := db.messages(); len(got) != 2 || got[0].ReceiveCount != 1 || got[1].ReceiveCount != 1 {
+			t.Errorf("stored %+v, want both messages on their first receive", got)
 		}
 	})
 }
@@ -142,17 +138,89 @@ func TestStopEndsAWaitAndCostsOneReceive(t *testing.T) {
 func TestWaitEndsWithTheTwelveHoursOfALease(t *testing.T) {
 	stubCase(t, "Handler", func(_ *testing.T, s *stack, c *stub) {
 		c.deliver(1, "a")
+		c.onChange = func(_ int, seconds int32) string { return map[int32]string{0: "ReceiptHandleIsInvalid"}[seconds] }
 		db := new(database)
 		o := worker.Options{Client: c, QueueURL: stubURL, Visibility: 10 * time.Hour}
 		handlerKinds["Handler"](&o, db.store)
 		r := s.run(o)
 
-		testcheck.Sleep(12*time.Hour - time.Second)
-		r.expectMetric("waiting_handlers", 1)
+		testcheck.Sleep(12*time.Hour - 1500*time.Millisecond)
+		r.expectMetric("waiting_messages", 1)
 		testcheck.Sleep(2 * time.Second)
-		r.expectMetric("waiting_handlers", 0)
+		r.expectMetric("waiting_messages", 0)
 		r.expectMetric("leases_lost_total", 1)
-		c.expectChanges("25200 at 5h0m0s")
+	})
+}
+
+// If the Worker gave it back in every lull, it would never become a dead letter. The stub's messages have no send time, so they count as old.
+func TestOldFailingMessageKeepsItsLease(t *testing.T) {
+	stubCase(t, "Handler", func(_ *testing.T, s *stack, c *stub) {
+		r := s.run(worker.Options{Client: c, QueueURL: stubURL, Visibility: time.Hour, Handler: func(_ context.Context, m worker.Message) worker.Outcome {
+			if m.Body == "good" {
+				return worker.Ack()
+			}
+			return worker.Wait(errDown)
+		}})
+		for _, body := range []string{"shows that the server undoes receives", "bad", "good"} {
+			c.deliver(1, body)
+			testcheck.Sleep(2500 * time.Millisecond)
+		}
+		testcheck.Sleep(time.Minute)
+
+		c.expectChanges("0 at 1s")
+		r.expectMetric("waiting_messages", 1)
+		r.expectMetric("failing_messages_total", 1)
+	})
+}
+
+// The undo may have been applied, so a renewal or a counted return could hit the lease of another Worker.
+func TestUnansweredUndoEndsTheHold(t *testing.T) {
+	stubCase(t, "Handler", func(t *testing.T, s *stack, c *stub) {
+		c.deliver(1, "a")
+		c.onChange = func(_ int, seconds int32) string {
+			if seconds != 0 {
+				t.Error("the lease was renewed")
+			}
+			return "InternalError"
+		}
+		db := new(database)
+		o := worker.Options{Client: c, QueueURL: stubURL}
+		handlerKinds["Handler"](&o, db.store)
+		r := s.run(o)
+		testcheck.Sleep(time.Minute)
+
+		if calls := db.calls.Load(); calls != 1 {
+			t.Errorf("%d calls, want none after the undo has begun", calls)
+		}
+		r.expectMetric("waiting_messages", 0)
+	})
+}
+
+func TestWaitingMessagesAreLimitedInBytes(t *testing.T) {
+	stubCase(t, "Handler", func(t *testing.T, s *stack, c *stub) {
+		const messages, limit = 90, 64
+		large := strings.Repeat("x", 1<<20)
+		r := s.run(worker.Options{Client: c, QueueURL: stubURL, Prefetch: -1, Handler: func(_ context.Context, m worker.Message) worker.Outcome {
+			if m.Body == "good" {
+				return worker.Ack()
+			}
+			return worker.Wait(errDown)
+		}})
+		for i := range messages {
+			c.responses <- received{messages: []types.Message{{MessageId: new(strconv.Itoa(i)), Body: &large}}}
+			if len(c.responses) < 10 {
+				c.deliver(1, "good")
+			}
+			testcheck.Sleep(100 * time.Millisecond)
+		}
+		testcheck.Sleep(2 * time.Second)
+
+		if held := testcheck.MetricSum(t, r.registry, "sqsgate_worker_waiting_messages"); held < limit || held > limit+10 {
+			t.Errorf("%v messages of 1 MiB wait, want %d, and at most one for each handler", held, limit)
+		}
+		if r.log.Count("WARN", "limit of waiting messages", "server_undoes_receives=true") == 0 {
+			t.Error("the limit was not logged")
+		}
 	})
 }
 
@@ -182,28 +250,6 @@ func TestWaitAppliesAfterTheTimeLimit(t *testing.T) {
 				t.Errorf("stored %q, want all three on their first receive", got)
 			}
 			r.expectMetric("leases_lost_total", 0)
-		})
-	}
-}
-
-func TestHangingDependencyEndsTheDivisionOfABulk(t *testing.T) {
-	t.Parallel()
-	const timeout = 5 * time.Second
-	for stopAfter, sizes := range map[time.Duration][]int{time.Second: {30}, 3*timeout + time.Second: {30, 3, 1, 1}, 4*timeout + time.Second: {30, 3, 1, 1, 30}} {
-		bubbleCase(t, stopAfter.String(), func(t *testing.T, s *stack) {
-			url := s.createLimited("q", 2)
-			s.sendJobs(url, 30)
-			var calls bulkCalls
-			r := s.run(worker.Options{QueueURL: url, BulkSize: 30, HandlerTimeout: timeout, BulkHandler: calls.of(func(ctx context.Context, batch []worker.Message) []worker.Outcome {
-				<-ctx.Done()
-				return all(batch, worker.Wait(ctx.Err()))
-			})})
-			testcheck.Sleep(stopAfter)
-
-			testcheck.Must(t, r.end())
-
-			calls.expectSizes(t, sizes...)
-			s.expect(url, "30", "0")
 		})
 	}
 }
@@ -263,32 +309,11 @@ func TestWaitHoldsUpOnlyItsOwnGroupOfABulk(t *testing.T) {
 		if got := calls.deliveriesOf("g"); !strings.HasPrefix(got, "a1 b1 c1 d1 b1 c1 d1 b1") {
 			t.Errorf("handled %q, want the group again from b on", got)
 		}
-		s.expect(url, "0", "4")
+		s.expect(url, "2", "1") // The group was given back once, and the Worker has received b again.
 
 		testcheck.Must(t, r.end())
 		if left := strings.Join(s.drain(url), ""); left != "bcd" {
 			t.Errorf("the queue has %q, want bcd", left)
-		}
-	})
-}
-
-func TestPausesOfHandlersDiffer(t *testing.T) {
-	stubCase(t, "ten handlers", func(t *testing.T, s *stack, c *stub) {
-		c.deliver(1, strings.Split("abcdefghij", "")...)
-		var mu sync.Mutex
-		callsAt := map[time.Duration]int{}
-		s.run(worker.Options{Client: c, QueueURL: stubURL, Handler: func(context.Context, worker.Message) worker.Outcome {
-			mu.Lock()
-			defer mu.Unlock()
-			callsAt[time.Since(c.begin)]++
-			return worker.Wait(errDown)
-		}})
-		testcheck.Sleep(100 * time.Millisecond)
-
-		mu.Lock()
-		defer mu.Unlock()
-		if callsAt[0] != 10 || len(callsAt) < 9 {
-			t.Errorf("the calls by time are %v, want ten at once, and ten at different times", callsAt)
 		}
 	})
 }
