@@ -54,12 +54,12 @@ install_missing() {
 	fi
 }
 
-# timed runs a command, and records its times and its status. The command runs in a subshell, and ends at its first error.
+# timed runs a command, and records its output, times and status. The command runs in a subshell, and ends at its first error.
 timed() {
 	local status TIMEFORMAT='%0R %0U %0S' times=$records/times.$BASHPID
 	echo "== $*"
 	set +e
-	{ time (set -e; "$@" 2>&3); } 3>&2 2>"$times"
+	{ time (set -e; "$@" 2>&3 | tee -a "$records/output"); } 3>&2 2>"$times"
 	status=$?
 	set -e
 
@@ -90,6 +90,8 @@ step_or_exit() {
 	! has_failed || exit 1
 }
 
+list_skipped() { sed -n 's/^SKIPPED: /  /p' "$records/output" | sort -u; }
+
 has_failed() { grep -q ' FAILED ' "$records/steps"; }
 
 # The tests in real time leave CPU time unused. in_background runs make targets beside them, one after another and at the
@@ -118,8 +120,8 @@ finish() {
 	done
 
 	cat "$records/background"
-	echo "== skipped tests: $(sort -u "$SKIPPED_TESTS_FILE" | wc -l)"
-	sort -u "$SKIPPED_TESTS_FILE"
+	echo "== skipped: $(list_skipped | wc -l)"
+	list_skipped
 	echo "== steps"
 	cat "$records/steps"
 	awk -v wall=$SECONDS '{ cpu += $3 } END { printf "%6d s %6d s of CPU  in all\n", wall, cpu }' "$records/steps"
@@ -129,8 +131,7 @@ finish() {
 foreground=
 background=
 records=$(mktemp -d)
-export SKIPPED_TESTS_FILE=$records/skipped
-touch "$records/steps" "$records/background" "$SKIPPED_TESTS_FILE"
+touch "$records"/{steps,background,output}
 trap finish EXIT
 
 export GOTEST='go run ./internal/tools/slowest'

@@ -11,7 +11,7 @@ module=$(go list -m)
 shown='Decode|Decoder|DecoderOptions|NewDecoder|NewReader|ErrCorrupted|ErrTooLarge|ErrUnknownEncoding|Recipient|RecipientOf|Record|Item'
 
 if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
-	echo "SKIPPED: the Go API was not compared, because the git history lacks the release; use a clone, and run git fetch --unshallow" >&2
+	echo "SKIPPED: the Go API was not compared, because the git history lacks the release; use a clone, and run git fetch --unshallow"
 	exit
 fi
 

@@ -7,7 +7,7 @@ run_if_installed() {
 	if command -v "$1" >/dev/null; then
 		"$@"
 	else
-		echo "SKIPPED: $1 is not installed, so it has not checked the programs in e2e/testdata/clients" >&2
+		echo "SKIPPED: $1 is not installed, so it has not checked the programs in e2e/testdata/clients"
 	fi
 }
 

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -39,8 +38,9 @@ func run(args []string, out io.Writer) error {
 	show := func(text string) { _, _ = io.WriteString(out, text) } // The exit status does not depend on the output.
 	ended, skipped := summarize(events, show)
 	show(list(ended, slices.Contains(args, "-short") && os.Getenv("TESTSIZE_SLOW") == ""))
+	show(strings.Join(skipped, ""))
 
-	return errors.Join(test.Wait(), reportSkipped(skipped, show))
+	return test.Wait()
 }
 
 // event is a line of "go test -json".

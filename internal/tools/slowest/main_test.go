@@ -1,12 +1,8 @@
 package main
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
-
-	"sqsgate/internal/testing/testcheck"
 )
 
 func TestSummarize(t *testing.T) {
@@ -55,24 +51,9 @@ func TestSkippedTestsAreListedWithTheirReasons(t *testing.T) {
 {"Action":"skip","Package":"a","Test":"TestSilent"}
 {"Action":"skip","Package":"without/tests"}
 `
-	const want = "  a TestOld/case: the clone is shallow\n  a TestSilent: no reason given\n"
-	var shown string
-	show := func(text string) { shown += text }
-	_, skipped := summarize(strings.NewReader(events), show)
-
-	t.Setenv("SKIPPED_TESTS_FILE", "")
-	testcheck.Must(t, reportSkipped(skipped, show))
-	if want := "skipped tests:\n" + want; shown != want {
-		t.Errorf("showed %q, want %q", shown, want)
-	}
-
-	path := filepath.Join(t.TempDir(), "skipped")
-	testcheck.Must(t, os.WriteFile(path, []byte("earlier\n"), 0o600))
-	t.Setenv("SKIPPED_TESTS_FILE", path)
-	testcheck.Must(t, reportSkipped(skipped, show))
-
-	got, err := os.ReadFile(path)
-	if want := "earlier\n" + want; err != nil || string(got) != want {
-		t.Errorf("the file has %q, %v; want %q", got, err, want)
+	const want = "SKIPPED: a TestOld/case: the clone is shallow\nSKIPPED: a TestSilent: no reason given\n"
+	_, skipped := summarize(strings.NewReader(events), func(string) {})
+	if got := strings.Join(skipped, ""); got != want {
+		t.Errorf("listed %q, want %q", got, want)
 	}
 }

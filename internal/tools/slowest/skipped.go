@@ -1,11 +1,8 @@
 package main
 
 import (
-	"errors"
 	"fmt"
-	"os"
 	"regexp"
-	"strings"
 )
 
 var (
@@ -29,27 +26,5 @@ func appendSkipped(list []string, test event, output []event) []string {
 		return list
 	}
 
-	return append(list, fmt.Sprintf("  %s %s: %s\n", test.Package, test.Test, reason))
-}
-
-// reportSkipped appends the list to the file that SKIPPED_TESTS_FILE names, or else shows it.
-func reportSkipped(list []string, show func(string)) error {
-	if len(list) == 0 {
-		return nil
-	}
-
-	text := strings.Join(list, "")
-	path := os.Getenv("SKIPPED_TESTS_FILE")
-	if path == "" {
-		show("skipped tests:\n" + text)
-		return nil
-	}
-
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0) //nolint:gosec // the caller's own file
-	if err != nil {
-		return fmt.Errorf("listing the skipped tests: %w", err)
-	}
-	_, err = file.WriteString(text)
-
-	return errors.Join(err, file.Close())
+	return append(list, fmt.Sprintf("SKIPPED: %s %s: %s\n", test.Package, test.Test, reason))
 }
