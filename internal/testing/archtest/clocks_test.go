@@ -9,7 +9,7 @@ import (
 
 // A number from the wall clock has lost the monotonic reading, and is not the server's time. See package clock.
 func TestWallClockIsNotConverted(t *testing.T) {
-	converted := regexp.MustCompile(`time\.Now\(\)(\.Add\([^()]*\))?\.Unix|time\.(Since|Until)\((time\.Unix|millis\()`)
+	converted := regexp.MustCompile(`time\.(?:Now\(\)(?:\.Add\([^()]*\))?\.Unix|(?:Since|Until)\((?:time\.Unix|millis\())`)
 	checked := []string{"consumer", "gateway", "partition", "topicd"}
 	// A session's expiry passes between gateways. The others only show times to a person.
 	allowed := []string{"gateway/console/session.go", "gateway/console/format.go", "gateway/console/scaling.go"}

@@ -19,7 +19,8 @@ func TestGRPCClientsSkipTheTXTLookup(t *testing.T) {
 
 	for _, f := range goFiles(t, withNestedModules) {
 		isTest := strings.HasSuffix(f.path, "_test.go") || within(f.path, gatewayHarness)
-		if isTest || exempt[f.path] != "" || !createsClient.Match(f.raw) {
+		mayCreate := bytes.Contains(f.raw, []byte("grpc.")) || bytes.Contains(f.raw, []byte(".Open(")) // This is much faster.
+		if isTest || exempt[f.path] != "" || !mayCreate || !createsClient.Match(f.raw) {
 			continue
 		}
 

@@ -42,12 +42,12 @@ func requirements(t *testing.T, dir string) map[string]string {
 
 // A program that only sends should not have to link the server's dependencies.
 func TestPublisherLinksOnlyTheAWSSDK(t *testing.T) {
-	for _, p := range newLoader(t, moduleRoot(t), "./publisher").packages {
-		host, _, _ := strings.Cut(p.ImportPath, "/")
-		standard := !strings.Contains(host, ".") && !within(p.ImportPath, module)
-		sdk := within(p.ImportPath, "github.com/aws/aws-sdk-go-v2") || within(p.ImportPath, "github.com/aws/smithy-go")
-		if !standard && !sdk && p.ImportPath != module+"/publisher" {
-			t.Errorf("publisher links %s, want only the standard library and the AWS SDK", p.ImportPath)
+	for _, p := range linkedBy(t, "publisher") {
+		host, _, _ := strings.Cut(p, "/")
+		standard := !strings.Contains(host, ".") && !within(p, module)
+		sdk := within(p, "github.com/aws/aws-sdk-go-v2") || within(p, "github.com/aws/smithy-go")
+		if !standard && !sdk {
+			t.Errorf("publisher links %s, want only the standard library and the AWS SDK", p)
 		}
 	}
 }

@@ -15,12 +15,12 @@ import (
 // `make test` skips a marked test, and the other targets select it by a pattern. No target would run a test that those
 // patterns miss.
 func TestMakefileFindsEveryMarkedTest(t *testing.T) {
-	definitions := regexp.MustCompile(`(?m)^(?:SLOW|LONG)_CALL := (.*)$`).FindAllStringSubmatch(readRootFile(t, "Makefile"), -1)
+	definitions := regexp.MustCompile(`(?m)^(?:SLOW|LONG)_CALL := \^(.*)$`).FindAllStringSubmatch(readRootFile(t, "Makefile"), -1)
 	if len(definitions) != 2 {
 		t.Fatalf("the Makefile has the definitions %q, want SLOW_CALL and LONG_CALL", definitions)
 	}
-	found := regexp.MustCompile(definitions[0][1] + "|" + definitions[1][1])
-	marked := regexp.MustCompile(`testsize\.(Slow|Long|Large)\(|` + found.String())
+	found := regexp.MustCompile("^(?:" + definitions[0][1] + "|" + definitions[1][1] + ")")
+	mark := regexp.MustCompile(`testsize\.(Slow|Long|Large)\(`)
 
 	for _, f := range goFiles(t, thisModule) {
 		function := ""
@@ -28,7 +28,10 @@ func TestMakefileFindsEveryMarkedTest(t *testing.T) {
 			if declaration, ok := strings.CutPrefix(line, "func "); ok {
 				function, _, _ = strings.Cut(declaration, "(")
 			}
-			if !strings.Contains(line, "(t") || !marked.MatchString(line) {
+			if !strings.Contains(line, "(t") { // Each of the calls passes the test.
+				continue
+			}
+			if !mark.MatchString(line) && !found.MatchString(line) {
 				continue
 			}
 

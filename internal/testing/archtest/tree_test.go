@@ -32,9 +32,19 @@ type source struct {
 	doc       string // package comment
 }
 
+// The tests share what they have read. They do not run in parallel, and must not change these values.
+var (
+	knownTree  []source
+	knownFiles = map[scope][]goFile{}
+)
+
 // tree reads every Go file of the module.
 func tree(t *testing.T) []source {
 	t.Helper()
+	if knownTree != nil {
+		return knownTree
+	}
+
 	var all []source
 	for _, f := range goFiles(t, thisModule) {
 		s, err := read(f.path, f.raw)
@@ -43,6 +53,7 @@ func tree(t *testing.T) []source {
 		}
 		all = append(all, s)
 	}
+	knownTree = all
 	return all
 }
 
@@ -62,6 +73,10 @@ const (
 
 func goFiles(t *testing.T, scope scope) []goFile {
 	t.Helper()
+	if all, known := knownFiles[scope]; known {
+		return all
+	}
+
 	root := moduleRoot(t)
 	var all []goFile
 	err := filepath.WalkDir(root, func(file string, d fs.DirEntry, err error) error {
@@ -88,6 +103,7 @@ func goFiles(t *testing.T, scope scope) []goFile {
 	if err != nil {
 		t.Fatal(err)
 	}
+	knownFiles[scope] = all
 	return all
 }
 
