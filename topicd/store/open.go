@@ -161,6 +161,10 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	// Tables are not compressed: producers often compress bodies already, and the CPU time is better spent on
 	// requests.
 	po.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
+	// Only tests have a bare MemFS. The default scheduler polls every 100 ms, which makes hours of virtual time expensive.
+	if _, inTest := vfs.Root(s.opts.FS).(*vfs.MemFS); inTest {
+		po.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
+	}
 	return po
 }
 

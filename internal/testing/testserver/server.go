@@ -75,7 +75,12 @@ func Open(o topicd.Options) (*Server, error) {
 }
 
 func (s *Server) open() error {
-	server, err := topicd.New(s.options)
+	options := s.options
+	if disk, ok := options.FS.(*vfs.MemFS); ok {
+		options.FS = leanDisk{disk}
+	}
+
+	server, err := topicd.New(options)
 	if err != nil {
 		return err
 	}

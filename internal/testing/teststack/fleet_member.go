@@ -51,7 +51,7 @@ func (f *Fleet) start(name string, opts Options) *FleetMember {
 	t.Cleanup(conns.Close) // Cleanups run in reverse order, so the connections outlive the stack.
 
 	opts.Join = func(conn *ydb.Conn) *homes.Homes {
-		m.Cluster = f.join(conn, id, address, peer)
+		m.Cluster = f.join(conn, id, address, peer, f.prober(m, peer))
 		handOff := func(queue string) []byte { return gateway.HandOffRequest(queue, m.Cluster.Version()) }
 		h := homes.New(m.Cluster, conns, handOff, peer.Logger, nil)
 		t.Cleanup(h.Close)
@@ -130,11 +130,32 @@ func (f *Fleet) listen(name string) (lis net.Listener, address string) {
 	return lis, lis.Addr().String()
 }
 
-// join starts a gateway's membership, which ends with the test.
-func (f *Fleet) join(conn *ydb.Conn, id members.ID, address string, peer peers.Options) *cluster.Cluster {
-	f.T.Helper()
-	probe := func(ctx context.Context, m members.Member) error { return peers.Probe(ctx, peer, m.Peer, m.ID[:]) }
+type probeFunc = func(context.Context, members.Member) error
 
+// prober returns the function with which a gateway probes each other one every second. Those handshakes would take most of
+// a fleet's CPU time, so it does not repeat a successful one while no fault affects the way to that process.
+func (f *Fleet) prober(from *FleetMember, o peers.Options) probeFunc {
+	var reached sync.Map // the *port of each members.ID
+	return func(ctx context.Context, to members.Member) error {
+		var target *port
+		if f.Net != nil && !from.Dead.Load() {
+			target = f.Net.clearPort(from.Name, to.Peer)
+		}
+		if known, _ := reached.Load(to.ID); target != nil && known == target {
+			return ctx.Err()
+		}
+
+		err := peers.Probe(ctx, o, to.Peer, to.ID[:])
+		if err == nil {
+			reached.Store(to.ID, target)
+		}
+		return err
+	}
+}
+
+// join starts a gateway's membership, which ends with the test.
+func (f *Fleet) join(conn *ydb.Conn, id members.ID, address string, peer peers.Options, probe probeFunc) *cluster.Cluster {
+	f.T.Helper()
 	c, err := cluster.Start(cluster.Options{
 		ID: id, Name: peer.Name, Peer: address, Probe: probe, Logger: peer.Logger,
 		Coordination: conn.Coordination(), Scheme: conn.Scheme(),

@@ -13,7 +13,7 @@ import (
 // Network connects the gateways. Each direction between two of them has a link.
 type Network struct {
 	mu    sync.Mutex
-	ports map[string]*bufconn.Listener
+	ports map[string]*port
 	ways  map[[2]string]*Link
 	// rejects: a firewall refuses connections between two gateways.
 	rejects  map[[2]string]bool
@@ -21,7 +21,7 @@ type Network struct {
 }
 
 func newNetwork() *Network {
-	return &Network{ports: make(map[string]*bufconn.Listener), ways: make(map[[2]string]*Link), rejects: make(map[[2]string]bool)}
+	return &Network{ports: make(map[string]*port), ways: make(map[[2]string]*Link), rejects: make(map[[2]string]bool)}
 }
 
 // Link returns the link that carries the data from one gateway to another.
@@ -50,8 +50,37 @@ func (n *Network) Unplug(name string) {
 	delete(n.ports, name)
 }
 
+// port is the listener of one gateway process.
+type port struct {
+	*bufconn.Listener
+	closed atomic.Bool
+}
+
+// Close implements io.Closer.
+func (p *port) Close() error {
+	p.closed.Store(true)
+	return p.Listener.Close()
+}
+
+// clearPort returns the port that a new connection would reach without any fault or delay, or else nil.
+func (n *Network) clearPort(from, to string) *port {
+	for _, l := range []*Link{n.Link(from, to), n.Link(to, from)} {
+		if !l.isClear(l.now()) {
+			return nil
+		}
+	}
+
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	p := n.ports[to]
+	if p == nil || p.closed.Load() || n.rejects[[2]string{from, to}] {
+		return nil
+	}
+	return p
+}
+
 func (n *Network) listen(name string) net.Listener {
-	lis := bufconn.Listen(64 << 10)
+	lis := &port{Listener: bufconn.Listen(64 << 10)}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.ports[name] = lis
