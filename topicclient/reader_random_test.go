@@ -20,6 +20,7 @@ import (
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testfault"
 	"sqsgate/internal/testing/testserver"
+	"sqsgate/internal/testing/testsize"
 	topicapi "sqsgate/internal/ydb"
 	"sqsgate/topicclient"
 	"sqsgate/topicd"
@@ -39,6 +40,7 @@ const (
 //     failing or hanging, and must not delay the others.
 //   - The sink stores its positions.
 func TestReadersUnderRandomFaults(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	var hits testfault.Hits
 	profiles := append(topicd.Profiles(), "")

@@ -63,7 +63,7 @@ func BenchmarkRoundTrips(b *testing.B) {
 
 // The time is virtual, so only round trips count.
 func TestMessagesPerRoundTrip(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	t.Parallel()
 	for _, job := range backlogs {
 		t.Run(job.name, func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicclient"
 )
@@ -192,6 +193,7 @@ func (l library) storedIndexes() map[string][]int {
 // Both kinds of write overload a queue, with deadlines, splits, outages and too few sessions. The seed determines the
 // choices, but not how the goroutines interleave.
 func TestLibraryUnderRandomFaults(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for seed := range uint64(*librarySeeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

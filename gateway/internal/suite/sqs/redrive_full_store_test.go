@@ -11,6 +11,7 @@ import (
 	"sqsgate/config"
 	"sqsgate/gateway/declare"
 	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/testing/teststack"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -74,6 +75,7 @@ func awaitMoves(s *teststack.Stack, queue string) {
 
 // Each dead letter frees its original, so a backlog that fails in its order passes through the reserve.
 func TestPoisonBacklogLeavesAFullStore(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	teststack.Run(t, smallStore(), func(t *testing.T, s *teststack.Stack) {
 		jobs, dead := s.CreateWithDeadLetters("", 1)
