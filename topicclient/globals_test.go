@@ -15,6 +15,7 @@ func TestImportChangesNoProcessWideState(t *testing.T) {
 	testsize.Slow(t)
 	state := func(tags string) string {
 		program := exec.CommandContext(t.Context(), "go", "run", "-tags", tags, "./testdata/globals")
+		program.Env = append(program.Environ(), "CGO_ENABLED=0") // The race detector's setting would compile the SDK again.
 		program.Stderr = t.Output()
 		out, err := program.Output()
 		testcheck.Must(t, err)
