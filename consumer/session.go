@@ -60,9 +60,6 @@ func (s *session) serve(ctx context.Context) (opened bool, err error) {
 	if err := s.prepare(ctx); err != nil {
 		return false, err
 	}
-	if s.opts.Loading != nil {
-		s.opts.Loading(s.spec.Topic, s.spec.Consumer)
-	}
 	if err := s.client.locateRecords(ctx, s.journalSize, s.assignment.partitionIDs()); err != nil {
 		return false, err
 	}

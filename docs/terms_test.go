@@ -46,7 +46,7 @@ var shorthand = []struct {
 	avoid *regexp.Regexp
 	use   string
 }{
-	{phrase(`only (found|looked up)`), "discovered and unused"},
+	{phrase(`only (found|looked up)|discovered, unused`), "another application's consumer, or a queue that was never loaded"},
 	{phrase(`found queues?`), "discovered queue"},
 	{phrase(`denied periods?`), "retention change that YDB denied"},
 	{phrase(`first periods?`), "the name of the setting, such as MessageRetentionPeriod"},

@@ -123,9 +123,6 @@ func pathsOfRoute(t *testing.T, route string) (paths []string) {
 	return paths
 }
 
-// changePage matches the console's pages that offer a change of messages, which another application's consumer must not get.
-var changePage = regexp.MustCompile(`/ui/queues/[^/]+/messages/(delete|redrive|release)$`)
-
 func wantServed(t *testing.T, address string) {
 	t.Helper()
 	request := succeed(http.NewRequestWithContext(t.Context(), http.MethodGet, address, http.NoBody))(t)
@@ -138,9 +135,6 @@ func wantServed(t *testing.T, address string) {
 	want := http.StatusOK
 	if strings.HasSuffix(address, "/ui/session") { // It responds only with a header.
 		want = http.StatusNoContent
-	}
-	if changePage.MatchString(address) {
-		want = http.StatusConflict
 	}
 	if response.StatusCode != want {
 		t.Errorf("GET %s: %s: %s", address, response.Status, abbreviate(string(body)))

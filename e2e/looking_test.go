@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	sdk "github.com/ydb-platform/ydb-go-sdk/v3"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicreader"
@@ -29,42 +30,32 @@ const (
 	lookedMessages = 10
 )
 
-// TestLookingHarmsNoOtherApplication makes every request that only reads, beside another application's consumer.
+// TestLookingHarmsNoOtherApplication names another application's consumer, which is six days behind. It then makes a queue
+// of that consumer by mistake, makes every request that only reads, and deletes the queue.
 func TestLookingHarmsNoOtherApplication(t *testing.T) {
 	t.Parallel()
-	for name, reading := range map[string]bool{"while it reads": true, "while it is six days behind": false} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			d := newEmptyDatabase(t)
-			writeArchive(t, d)
-			db := d.YDB(t)
+	d := newEmptyDatabase(t)
+	writeArchive(t, d)
+	db := d.YDB(t)
+	before := describeArchive(t, db)
 
-			var reader *topicreader.Reader
-			read := 0
-			if reading {
-				reader = startArchiveReader(t, db)
-				read = 2
-				readArchive(t, reader, 0, read)
-			}
-			before := describeArchive(t, db)
+	d.StartGateway()
+	a := d.Actions(t, jsonProtocol)
+	_, err := a.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: new(lookedQueue)})
+	wantCode(t, "receiving with the application's consumer", err, noQueue)
+	wantArchiveUntouched(t, db, before)
 
-			d.StartGateway()
-			callReadOnlyActions(t, d, lookedMessages-read)
-			getEveryRoute(t, d)
-			u := newImportTerminal(t, d)
-			u.run("sqsgate check --ydb " + d.TopicDSN())
-			u.run("AWS_ACCESS_KEY_ID=any AWS_SECRET_ACCESS_KEY=any AWS_REGION=us-east-1 sqsgate import " + d.Endpoint())
+	created := succeed(a.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: new(lookedQueue), Attributes: attributes{"FifoQueue": "true"}}))(t)
+	callReadOnlyActions(t, d, lookedMessages)
+	getEveryRoute(t, d)
+	u := newImportTerminal(t, d)
+	u.run("sqsgate check --ydb " + d.TopicDSN())
+	u.run("AWS_ACCESS_KEY_ID=any AWS_SECRET_ACCESS_KEY=any AWS_REGION=us-east-1 sqsgate import " + d.Endpoint())
+	succeed(a.DeleteQueue(t.Context(), &sqs.DeleteQueueInput{QueueUrl: created.QueueUrl}))(t)
 
-			wantArchiveUntouched(t, db, before)
-			d.stopGateways(t) // An open queue would now commit what has expired.
-			wantArchiveUntouched(t, db, before)
-
-			if !reading {
-				reader = startArchiveReader(t, db)
-			}
-			readArchive(t, reader, read, lookedMessages)
-		})
-	}
+	d.stopGateways(t)
+	wantArchiveUntouched(t, db, before)
+	readArchive(t, startArchiveReader(t, db), 0, lookedMessages)
 }
 
 // writeArchive creates a topic that keeps 14 days. All its messages but the last are six days old.

@@ -57,11 +57,15 @@ func (s *Server) brokerOptions() broker.Options {
 	o := &s.opts
 	catalogOptions := o.Catalog
 	catalogOptions.Admitting = s.beforeServing
+	declared := make([]string, len(o.Declarations))
+	for i, d := range o.Declarations {
+		declared[i] = d.Name
+	}
 	return broker.Options{
 		Conn: o.Conn, Join: o.Join, Catalog: catalogOptions, Pool: o.Pool, Consumer: o.Consumer,
 		Region: o.Region, Account: o.Account, PublicURL: o.PublicURL, Encodings: o.Encodings, DecodeBodies: o.DecodeBodies,
 		RequestTimeout: o.RequestTimeout, PurgeCooldown: o.PurgeCooldown, DeleteCooldown: o.DeleteCooldown,
-		DeliveryBytes: o.DeliveryBytes, NoDeliveries: o.NoDeliveries,
+		DeliveryBytes: o.DeliveryBytes, NoDeliveries: o.NoDeliveries, Declared: declared,
 		Tracer: o.Tracer, Logger: o.Logger, Registerer: o.Registerer, Now: o.Now,
 
 		// The guard and the declarer need the broker's catalog, so they are created later. The broker makes no call before
@@ -70,7 +74,6 @@ func (s *Server) brokerOptions() broker.Options {
 			return s.guard.Delivery(topicARN, q, onPath)
 		},
 		PolicyPending: func(queue string) bool { return s.declarer.PolicyPending(queue) },
-		BeforeOpening: func(ctx context.Context, q *catalog.Queue) (bool, error) { return s.declarer.ApplyFirstPeriod(ctx, q) },
 	}
 }
 

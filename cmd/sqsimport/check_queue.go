@@ -62,8 +62,7 @@ func (e *endpoint) checkUnshared(ctx context.Context, name, role string, out io.
 	slices.Sort(sharing)
 	sharing = slices.Compact(sharing)
 
-	isOtherQueue := func(queueURL string) bool { return queueURL != *e.urls[name] && !e.isOthersConsumer(ctx, queueURL) }
-	if count := len(sharing); count > 1 && slices.ContainsFunc(sharing, isOtherQueue) {
+	if count := len(sharing); count > 1 {
 		return fmt.Errorf("%w, because %d queues share the topic %s at the %s, and each would get every moved message", errUnmovable, count, topic, role)
 	}
 	return nil
@@ -84,7 +83,7 @@ func topicOfURL(queueURL string) string {
 func (e *endpoint) checkLeftOut(ctx context.Context, plan *migrate.Plan) error {
 	var errs []error
 	for _, name := range e.names() {
-		if plan.Find(name) == nil && e.mayOpen(name) && !e.isEmpty(ctx, name) {
+		if plan.Find(name) == nil && !e.isEmpty(ctx, name) {
 			errs = append(errs, fmt.Errorf("queue %q: %w, because the queue is left out", name, errUnmovable))
 		}
 	}

@@ -2,13 +2,10 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
-
-	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway/api"
@@ -48,28 +45,25 @@ func noteConsumers(notes *migrate.Notes, queue string, defined *api.Definition, 
 
 // noteSourceConsumers adds the notes about the consumers at the source to its plan.
 func (e *endpoint) noteSourceConsumers(plan *migrate.Plan, effect string) {
-	plan.NoteDoubtfulConsumers()
 	for _, name := range e.names() {
 		if saved := e.saved[name]; saved != nil {
-			noteConsumers(&plan.Notes, name, withoutDeclared(plan, name, saved.Definition), "source", effect)
+			noteConsumers(&plan.Notes, name, saved.Definition, "source", effect)
 		}
 	}
 }
 
-// withoutDeclared returns the definition of a queue without the other consumers that the plan declares as queues.
-// Those have a note of their own.
-func withoutDeclared(plan *migrate.Plan, queue string, defined *api.Definition) *api.Definition {
-	if defined == nil || defined.Others == nil {
-		return defined
+// checkConsumers returns an error if a source of release 0.22 lists a consumer that may be another application's as a
+// queue. A declaration or a move would take that consumer.
+func (e *endpoint) checkConsumers() error {
+	names := slices.DeleteFunc(e.names(), func(name string) bool {
+		saved := e.saved[name]
+		return saved == nil || saved.Definition == nil || saved.Definition.Use == "" || saved.Definition.Use == api.ConsumerUsed
+	})
+	if len(names) == 0 {
+		return nil
 	}
-
-	topic, _ := api.SplitName(queue)
-	others := *defined.Others
-	others.Names = slices.DeleteFunc(slices.Clone(others.Names), func(consumer string) bool { return plan.Find(topic+"@"+consumer) != nil })
-
-	rest := *defined
-	rest.Others = &others
-	return &rest
+	return fmt.Errorf("the source cannot say whether %q are queues, or consumers of other applications; upgrade the source, "+
+		"or set the MessageRetentionPeriod of those that are yours, and call DeleteQueue for the others", names)
 }
 
 // noteTargetConsumers prints the notes about the consumers at the target. A move does not depend on them.
@@ -95,52 +89,4 @@ func (e *endpoint) noteTargetConsumers(ctx context.Context, out io.Writer) {
 		noteConsumers(&notes, name, definitions[i], "target", consumersOfTarget)
 	}
 	_ = notes.WriteNotes(out) // A line that cannot be written must not stop the move.
-}
-
-// mayOpen reports whether a move may count a queue of the source and receive from it. Either can commit the
-// consumer, which another application would then find past its unread messages.
-func (e *endpoint) mayOpen(name string) bool {
-	saved := e.saved[name]
-	return saved == nil || saved.Use() == api.ConsumerUsed
-}
-
-// reportUnopened notes the consumers that were only looked up. It returns an error for those that may be queues with messages.
-func (e *endpoint) reportUnopened(plan *migrate.Plan, out io.Writer) error {
-	const remedy = "if the queue is yours, set its MessageRetentionPeriod at the source, and run the command again"
-
-	var notes migrate.Notes
-	var errs []error
-	var doubtful []string
-	for _, name := range e.names() {
-		switch saved := e.saved[name]; {
-		case e.mayOpen(name):
-		case saved.Use() == api.ConsumerUnknown:
-			doubtful = append(doubtful, name)
-		case saved.OnlyLookedUp() && plan.Find(name) == nil:
-			notes.Notef("queue %q: its messages are not moved, because its consumer was only looked up and may be another application's; %s", name, remedy)
-		default:
-			errs = append(errs, fmt.Errorf("queue %q: %w, because its consumer was added in YDB, and no client has received from it; %s", name, errUnmovable, remedy))
-		}
-	}
-	_ = notes.WriteNotes(out) // The move has ended either way.
-
-	if len(doubtful) > 0 {
-		errs = append(errs, fmt.Errorf("the messages of %q are not moved, because the source cannot say whether those consumers are other applications'; "+
-			"give each queue that is yours any tag at the source, and run the command again; for the others, this error is expected", doubtful))
-	}
-	return errors.Join(errs...)
-}
-
-// isOthersConsumer reports whether a listed queue is known to be a consumer that was only looked up.
-func (e *endpoint) isOthersConsumer(ctx context.Context, queueURL string) bool {
-	if e.kind != sqsgateWithShards {
-		return false
-	}
-
-	defined, err := e.reportedDefinition(ctx, &queueURL)
-	if err != nil || defined.Use != api.ConsumerLookedUp || len(defined.Attributes) > 0 {
-		return false
-	}
-	tags, err := e.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: &queueURL})
-	return err == nil && len(tags.Tags) == 0
 }

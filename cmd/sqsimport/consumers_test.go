@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway"
@@ -37,68 +36,38 @@ func respondAs(release, request string) (status int, body string) {
 	return 0, ""
 }
 
-func TestConsumerThatWasOnlyLookedUpIsNotOpened(t *testing.T) {
+func TestDoubtfulConsumerOfTheLatestReleaseIsNotOpened(t *testing.T) {
 	source, to := newServerBeside(t, "theirs"), newServer(t, "")
+	source.create("feed@theirs", nil)
 	source.sendBody("feed@theirs", "m1")
 
-	for _, release := range []string{"current", "0.9", "0.8", "0.3"} {
-		from := source.filtered(func(action, request string) (int, string) {
-			if action == "ReceiveMessage" || strings.Contains(request, `"All"`) || strings.Contains(request, "Approximate") {
-				t.Errorf("%s: %s opens the queue: %s", release, action, request)
+	for _, use := range []string{"looked_up", "unknown"} {
+		from := source.filtered(func(_, request string) (int, string) {
+			if !strings.Contains(request, api.AttrDefinition) {
+				return 0, ""
 			}
-			return respondAs(release, request)
+			return http.StatusOK, `{"Attributes":{"YdbDefinition":"{\"use\":\"` + use + `\"}"}}`
 		})
-		from.save()
+		const doubt = `cannot say whether ["feed@theirs"] are queues`
 
-		_, notes, err := moveMessages(t.Context(), from, to)
-		if release == "current" {
-			testcheck.Must(t, err)
-			wantNotes(t, notes, `"feed@theirs": its messages are not moved, because its consumer was only looked up`)
-		} else {
-			wantError(t, err, `the messages of ["feed@theirs"] are not moved, because the source cannot say`)
-		}
+		_, notes := from.save()
+		wantNotes(t, notes, doubt)
+		_, _, err := moveMessages(t.Context(), from, to)
+		wantError(t, err, doubt)
 	}
 	wantSame(t, "the number of definitions at the target", len(to.describeAll()), 0)
-
-	source.set("feed@theirs", values{"VisibilityTimeout": "60"})
-	_, _, err := moveMessages(t.Context(), source, to)
-	wantError(t, err, "no client has received from it")
 	source.wantBodies("feed@theirs", "m1")
-}
-
-func TestLookedUpConsumersDoNotStopTheMoveOfTheirTopic(t *testing.T) {
-	testsize.Slow(t)
-	from, to := newServerBeside(t, "analytics"), newServerBeside(t, "early")
-	from.create("feed", nil)
-	from.sendBody("feed@analytics", "m1")
-	_, err := to.GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: new("feed@early")})
-	testcheck.Must(t, err)
-
-	file, notes, err := moveMessages(t.Context(), from, to)
-	testcheck.Must(t, err)
-	wantNotes(t, notes, `other applications ("analytics")`, `other applications ("early")`)
-	wantSame(t, "whether the file declares the consumer", strings.Contains(file, "analytics"), false)
-	to.wantBodies("feed", "m1")
-	from.wantBodies("feed@analytics", "m1")
 }
 
 func TestClaimedConsumerMoves(t *testing.T) {
 	testsize.Slow(t)
-	for _, release := range []string{"current", "0.9"} {
-		source, to := newServerBeside(t, "ours"), newServer(t, "")
-		source.sendBody("feed@ours", "m1")
-		if release == "current" {
-			source.set("feed@ours", values{"MessageRetentionPeriod": "345600"})
-		} else {
-			_, err := source.TagQueue(t.Context(), &sqs.TagQueueInput{QueueUrl: new("feed@ours"), Tags: values{"team": "shop"}})
-			testcheck.Must(t, err)
-		}
+	from, to := newServerBeside(t, "ours"), newServer(t, "")
+	from.create("feed@ours", nil)
+	from.sendBody("feed@ours", "m1")
 
-		from := source.filtered(func(_, request string) (int, string) { return respondAs(release, request) })
-		_, _, err := moveMessages(t.Context(), from, to)
-		testcheck.Must(t, err)
-		to.wantBodies("feed@ours", "m1")
-	}
+	_, _, err := moveMessages(t.Context(), from, to)
+	testcheck.Must(t, err)
+	to.wantBodies("feed@ours", "m1")
 }
 
 func TestOtherApplicationsConsumersAreNamed(t *testing.T) {
@@ -120,16 +89,4 @@ func TestOtherApplicationsConsumersAreNamed(t *testing.T) {
 	for _, role := range []string{"source", "target"} {
 		wantSame(t, "general notes about the "+role, strings.Count(notes, role+"'s release does not report"), 1)
 	}
-}
-
-func TestNotesDoNotCallADeclaredConsumerOmitted(t *testing.T) {
-	s := newServerBeside(t, "analytics") // It is important, so a declaration would not alter it.
-	s.create("feed", nil)
-	_, err := s.GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: new("feed@analytics")})
-	testcheck.Must(t, err)
-
-	plan, notes := s.save()
-	wantSame(t, "whether the file declares the consumer", plan.Find("feed@analytics") != nil, true)
-	wantNotes(t, notes, `"feed@analytics": if its consumer is another application's, remove it from the file`)
-	wantSame(t, "whether a note says that the file omits it", strings.Contains(notes, consumersOfSave), false)
 }

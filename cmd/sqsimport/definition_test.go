@@ -12,7 +12,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns/types"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/google/go-cmp/cmp"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"go.yaml.in/yaml/v3"
 
 	"sqsgate/cmd/internal/migrate"
@@ -325,34 +324,6 @@ func TestDefinitionIsReadOnlyAndNotInAll(t *testing.T) {
 
 	_, err = s.SetQueueAttributes(t.Context(), &sqs.SetQueueAttributesInput{QueueUrl: new("jobs"), Attributes: values{api.AttrDefinition: "{}"}})
 	wantError(t, err, "InvalidAttributeName")
-}
-
-func TestSavingNotesAConsumerThatMayBeAnotherApplications(t *testing.T) {
-	owner, reader := newNeighbors(t)
-	owner.create("feed@theirs", nil)
-	reader.create("feed@theirs", nil)
-
-	_, notes := reader.save()
-	wantNotes(t, notes, `"feed@theirs": if its consumer is another application's`)
-}
-
-func TestSavingLeavesOutAConsumerThatWasOnlyLookedUp(t *testing.T) {
-	conn := testserver.Start(t, topicd.Options{}).Conn
-	consumers := []*Ydb_Topic.Consumer{{Name: "theirs"}, {Name: "ours"}, {Name: "dead"}}
-	_, err := conn.Topics().CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: "/local/feed", Consumers: consumers})
-	testcheck.Must(t, err)
-
-	s := newServerWith(t, gateway.Options{Conn: conn})
-	s.create("feed@ours", nil)
-	s.create("jobs", values{"RedrivePolicy": migrate.RedrivePolicy(signedARN+"feed@dead", 1)})
-	_, err = s.GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: new("feed@theirs")})
-	testcheck.Must(t, err)
-
-	plan, notes := s.save()
-	wantNotes(t, notes, `"feed@theirs" is left out`)
-	for name, want := range map[string]bool{"feed@theirs": false, "feed@ours": true, "feed@dead": true} {
-		wantSame(t, "whether the file has "+name, plan.Find(name) != nil, want)
-	}
 }
 
 func TestSavingNotesTheSettingsOfADeletedQueue(t *testing.T) {

@@ -63,9 +63,7 @@ func moveAll(ctx context.Context, plan *migrate.Plan, source, target *endpoint, 
 func (all *migration) moveStage(ctx context.Context, queues []*migrate.Queue) error {
 	var moves []*move
 	for _, q := range queues {
-		if all.source.mayOpen(q.Name) {
-			moves = append(moves, &move{migration: all, name: q.Name, fifo: q.FIFO, kept: map[string]*string{}, blocked: map[string]bool{}})
-		}
+		moves = append(moves, &move{migration: all, name: q.Name, fifo: q.FIFO, kept: map[string]*string{}, blocked: map[string]bool{}})
 	}
 
 	sideBySide(ctx, moves, func(m *move) { m.record(ctx, m.begin(ctx)) })

@@ -23,6 +23,6 @@ type TopicConsumer struct {
 	// `kept_seconds` until the partition reaches it.
 	StorageLimitBytes int64 `json:"storage_limit_bytes"`
 	// ExpirySeconds is the `MessageRetentionPeriod` of the consumer's queue, after which a message expires even if the
-	// topic keeps it. It is null if the consumer is not a queue.
+	// topic keeps it. It is null if the consumer is not a queue, or if only the topic removes its messages.
 	ExpirySeconds *int64 `json:"expiry_seconds"`
 }

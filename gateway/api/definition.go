@@ -26,9 +26,6 @@ type Definition struct {
 	Attributes map[string]string `json:"attributes,omitempty"`
 	// ExistingTopic means that the queue's topic is not known to have been created by this deployment.
 	ExistingTopic bool `json:"existing_topic,omitempty"`
-	// UnusedConsumer means that the queue has no settings, and that its declaration would alter its consumer. No client
-	// has then created it or received from it, unless the gateway may not alter the topic.
-	UnusedConsumer bool `json:"unused_consumer,omitempty"`
 	// DeduplicationScope is set only by release 0.18 and earlier, in which a FIFO queue keeps the scope of its creation.
 	DeduplicationScope string `json:"deduplication_scope,omitempty"`
 	// Use is set for a queue with a non-default consumer, except by release 0.9.
@@ -45,14 +42,9 @@ type Definition struct {
 // ConsumerUse says whether a consumer is used as a queue.
 type ConsumerUse string
 
-const (
-	// ConsumerUnknown means that the use could not be established.
-	ConsumerUnknown ConsumerUse = "unknown"
-	// ConsumerLookedUp means that a request has named the consumer, but that it may belong to another application.
-	ConsumerLookedUp ConsumerUse = "looked_up"
-	// ConsumerUsed means that the consumer belongs to the queue.
-	ConsumerUsed ConsumerUse = "used"
-)
+// ConsumerUsed means that the consumer belongs to the queue. Release 0.22 reports other values if it may belong to
+// another application.
+const ConsumerUsed ConsumerUse = "used"
 
 // OtherConsumers are consumers of one topic.
 type OtherConsumers struct {

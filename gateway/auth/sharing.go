@@ -77,8 +77,8 @@ func (g *Guard) isShared(q *catalog.Queue) bool {
 }
 
 // coversOthers checks the permission to write to the other queues and SNS topics on the YDB topic of q, which get every
-// message written to q. The callback must allow either the topic's path or each of them. On another application's
-// topic, every consumer counts as a queue.
+// message written to q. The callback must allow either the topic's path or each of them. Every consumer of
+// the topic counts as a queue.
 func (g *Guard) coversOthers(q *catalog.Queue, granted func(*catalog.Queue) bool) (bool, error) {
 	path := topicPath(q)
 	if path == "" || path == q.Name {

@@ -43,10 +43,8 @@ type Options struct {
 	DeliveryAccess topics.Access
 	// PolicyPending is topics.Options.PolicyPending.
 	PolicyPending func(queue string) bool
-	// BeforeOpening, if set, applies the MessageRetentionPeriod from the configuration file before a queue on an existing
-	// topic is first read (see catalog.Catalog.OnlyFound). It reports whether the queue may be loaded because of the
-	// file's value. If it fails, the operation that needs the queue fails too.
-	BeforeOpening func(context.Context, *catalog.Queue) (declared bool, err error)
+	// Declared names the queues of the configuration file.
+	Declared []string
 
 	RequestTimeout, PurgeCooldown, DeleteCooldown time.Duration
 

@@ -107,11 +107,6 @@ func (o *outcome) trace(wait *tracing.Timer, component, operation string) {
 
 // dispatch runs an operation at the gateway that owns q, which is a queue or one of its shards.
 func (b *Broker) dispatch(ctx context.Context, q *Queue, op *operation) outcome {
-	q, err := b.withFirstPeriod(ctx, q, op)
-	if err != nil {
-		return op.failed(err)
-	}
-
 	if !b.Homes.Coordinated() { // the owner cannot change, so there is nothing to route or to retry
 		return b.perform(ctx, q, op)
 	}

@@ -79,7 +79,6 @@ var errorTable = []errorRow{
 	{sentinel: consumer.ErrOtherQueue, class: Internal, code: 18},
 	{sentinel: consumer.ErrNoPartition, class: Internal, code: 20},
 	{sentinel: ErrPurged, class: Internal, code: 17},
-	{sentinel: ErrPeriodRequired, class: Internal, code: 1002},
 }
 
 // rowOfType returns the row for the errors of type E.

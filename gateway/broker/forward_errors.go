@@ -12,7 +12,7 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// The peer codes of errors that are not sentinels. errorTable has the others.
+// The peer codes of errors that are not sentinels. errorTable has the others. Release 0.22 has also used 1002.
 const (
 	unmovable = 1000 // *consumer.UnmovableError
 	diskFull  = 1001 // a write that failed because of ydb.DiskFull

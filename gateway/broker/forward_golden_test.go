@@ -241,7 +241,7 @@ func TestGoldenErrors(t *testing.T) {
 		&ydb.Error{Code: Ydb.StatusIds_OVERLOADED, Issues: "Disk is full: messages are rejected"},
 	}
 	for _, row := range errorTable {
-		if row.code != 0 && !errors.Is(row.sentinel, ErrPeriodRequired) {
+		if row.code != 0 {
 			errs = append(errs, row.sentinel)
 		}
 	}
@@ -257,7 +257,6 @@ func TestGoldenErrors(t *testing.T) {
 		e.Text = ""
 		wantGolden(t, name, marshalOutcome(t, &forward.Outcome{Err: e}))
 	}
-	wantWithoutText("error period required", ErrPeriodRequired)
 	for class, example := range errorOfEachClass() {
 		wantWithoutText(fmt.Sprintf("error of class %d", class), example)
 	}

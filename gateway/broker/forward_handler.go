@@ -73,9 +73,6 @@ func (b *Broker) performFor(ctx context.Context, w *forward.Operation, op *opera
 	}
 	switch {
 	case here:
-		if q, err = b.withFirstPeriod(ctx, q, op); err != nil {
-			return outcome{err: err}, false
-		}
 		o := b.perform(ctx, q, op)
 		if ctx.Err() != nil && len(o.received) > 0 {
 			b.Return(ctx, q, o.received, false)

@@ -115,7 +115,7 @@ func sumDepths(ctx context.Context, q *catalog.Queue, count func(context.Context
 // Partitions returns the state of a queue's partitions as this gateway sees it, without starting to consume them.
 func (b *Broker) Partitions(ctx context.Context, q *catalog.Queue) consumer.Overview {
 	shards := b.QueueOf(q).eachShard(func(s *Queue) consumer.Overview {
-		return b.Consumer.Overview(ctx, specForMonitoring(ctx, b, q, s.spec))
+		return b.Consumer.Overview(ctx, specForMonitoring(b, q, s.spec))
 	})
 	return mergeOverviews(shards)
 }

@@ -37,9 +37,8 @@ func spareReads(b *Broker, q *catalog.Queue, spec *consumer.Spec) {
 	spec.SmallReadBytes = smallReadBytes / int64(max(1, len(b.Catalog.SNS().Sharing(path))))
 }
 
-// specForMonitoring is Broker.specForInspection for a count that must delay no message.
-func specForMonitoring(ctx context.Context, b *Broker, q *catalog.Queue, spec consumer.Spec) consumer.Spec {
-	spec = b.specForInspection(ctx, q, spec)
+// specForMonitoring returns the settings for a count that must delay no message.
+func specForMonitoring(b *Broker, q *catalog.Queue, spec consumer.Spec) consumer.Spec {
 	if sparesReads(b, q, &spec) {
 		spareReads(b, q, &spec)
 	}
@@ -49,7 +48,7 @@ func specForMonitoring(ctx context.Context, b *Broker, q *catalog.Queue, spec co
 // depthHere counts the messages of a shard or a subscription at this gateway. If the oldest message may not have been read,
 // its age is the lag of the queue's YDB consumer.
 func depthHere(ctx context.Context, b *Broker, q *catalog.Queue, spec consumer.Spec) (consumer.Depth, error) {
-	spec = specForMonitoring(ctx, b, q, spec)
+	spec = specForMonitoring(b, q, spec)
 	d, err := b.Consumer.Depth(ctx, spec)
 	if err != nil || !spec.SparesReads || d.Counts == (consumer.Counts{}) {
 		return d, err

@@ -37,7 +37,6 @@ type description struct {
 	// name appears in metrics and traces.
 	name string
 
-	opens     openRule
 	arguments arguments
 	// check, if set, validates a forwarded operation beyond the limits that apply to all kinds.
 	check          func(*forward.Operation) error
@@ -61,7 +60,6 @@ func (k kind) describe() description {
 	case opReceive:
 		return description{
 			name:      "receive",
-			opens:     opensAlways,
 			arguments: receiveRequest, check: checkReceive,
 			retry: retryWithAttemptID, readsOwnWrites: recentSends,
 			late: lateRejected, // A late attempt would hide messages that no client gets.
@@ -70,7 +68,6 @@ func (k kind) describe() description {
 	case opDelete:
 		return description{
 			name:      "delete",
-			opens:     opensAlways,
 			arguments: handleBatch,
 			retry:     retryUnchanged,
 			late:      lateHarmless, // The handle names one message, which the client wanted deleted.
@@ -79,7 +76,6 @@ func (k kind) describe() description {
 	case opVisibility:
 		return description{
 			name:      "visibility",
-			opens:     opensAlways,
 			arguments: changeBatch, check: checkVisibility,
 			retry: retryMarked,
 			late:  lateRejected, // A late attempt would undo a later change.
@@ -88,7 +84,6 @@ func (k kind) describe() description {
 	case opReturn:
 		return description{
 			name:      "return",
-			opens:     opensAlways,
 			arguments: handleBatch,
 			retry:     retryIfSeen,
 			late:      lateRejected, // A late attempt would undo a later receive that has the same handle.
@@ -97,7 +92,6 @@ func (k kind) describe() description {
 	case opPurge:
 		return description{
 			name:  "purge",
-			opens: opensAlways,
 			retry: retryMarked, readsOwnWrites: recentSends,
 			late: lateRejected, // A late attempt would restart the cooldown. Its end offsets keep it from purging newer messages.
 			run:  (*Broker).runPurge,
@@ -105,7 +99,6 @@ func (k kind) describe() description {
 	case opCounts:
 		return description{
 			name:  "counts",
-			opens: opensIfBelowEnds,
 			retry: retryUnchanged, readsOwnWrites: recentSends,
 			late: lateReadOnly,
 			run:  (*Broker).runCounts,
@@ -113,7 +106,6 @@ func (k kind) describe() description {
 	case opSend:
 		return description{
 			name:      "send",
-			opens:     opensAlways,
 			arguments: messageBatch,
 			retry:     retryUnchanged, // A retry is safe, because every message has a deduplication ID.
 			late:      lateRejected,   // A late attempt would store its messages again after a purge or the deduplication interval.
@@ -122,7 +114,6 @@ func (k kind) describe() description {
 	case opMove:
 		return description{
 			name:           "move",
-			opens:          opensAlways,
 			retry:          retryNever,   // The move task must learn that a lost response may have left its count too low.
 			late:           lateRejected, // A late attempt would move messages after its task has ended.
 			readsOwnWrites: recentSends,
@@ -131,7 +122,6 @@ func (k kind) describe() description {
 	case opCatalog:
 		return description{
 			name:   "catalog",
-			opens:  opensNever,
 			retry:  retryUnchanged,
 			late:   lateReadOnly,
 			notify: (*Broker).readCatalog,
@@ -139,7 +129,6 @@ func (k kind) describe() description {
 	case opHandOff:
 		return description{
 			name:   "release",
-			opens:  opensNever,
 			retry:  retryUnchanged,
 			late:   lateHarmless, // A gateway unloads a queue only if it sees that another gateway owns it.
 			notify: (*Broker).handOff,
@@ -147,7 +136,6 @@ func (k kind) describe() description {
 	case opPeek:
 		return description{
 			name:  "peek",
-			opens: opensNever,
 			check: checkPeek,
 			retry: retryUnchanged, readsOwnWrites: recentSends,
 			late: lateReadOnly,
@@ -156,7 +144,6 @@ func (k kind) describe() description {
 	case opDepth:
 		return description{
 			name:  "depth",
-			opens: opensNever,
 			retry: retryUnchanged, readsOwnWrites: recentSends,
 			late: lateReadOnly,
 			run:  (*Broker).runDepth, decodeJSON: decodeWrites,
@@ -164,7 +151,6 @@ func (k kind) describe() description {
 	case opReport:
 		return description{
 			name:  "report",
-			opens: opensNever,
 			retry: retryUnchanged, readsOwnWrites: recentPublications,
 			late: lateReadOnly,
 			run:  (*Broker).runReport, decodeJSON: decodeReport,
@@ -172,7 +158,6 @@ func (k kind) describe() description {
 	case opWatch:
 		return description{
 			name:      "watch",
-			opens:     opensAlways,
 			arguments: receiveRequest,
 			retry:     retryUnchanged,
 			late:      lateReadOnly,
@@ -181,7 +166,6 @@ func (k kind) describe() description {
 	case opRepeat:
 		return description{
 			name:      "repeat",
-			opens:     opensAlways,
 			arguments: receiveRequest, check: checkReceive,
 			retry: retryUnchanged,
 			late:  lateRejected, // A late attempt would restart visibility timeouts.
@@ -190,7 +174,6 @@ func (k kind) describe() description {
 	case opEdit:
 		return description{
 			name:  "edit",
-			opens: opensAlways,
 			check: checkEdit,
 			retry: retryUnchanged, readsOwnWrites: recentSends,
 			late: lateRejected, // A late attempt would change a message that its retry had skipped.
@@ -199,7 +182,6 @@ func (k kind) describe() description {
 	case opReleaseRejected:
 		return description{
 			name:  "release_rejected",
-			opens: opensAlways,
 			retry: retryUnchanged,
 			late:  lateHarmless, // A late attempt affects no received message. At worst, a later task tries a rejected message again.
 			run:   (*Broker).runReleaseRejected,
@@ -207,16 +189,6 @@ func (k kind) describe() description {
 	}
 	return description{}
 }
-
-// openRule says whether an operation starts consuming a queue's topic even if the YDB consumer might belong to another
-// application. Consuming expires old messages, so the configured MessageRetentionPeriod must be applied first.
-type openRule uint8
-
-const (
-	opensNever openRule = iota + 1
-	opensAlways
-	opensIfBelowEnds // only if operation.belowEnds is set
-)
 
 // arguments says which field of an operation holds its input. Each entry of a batch is routed and retried separately.
 type arguments uint8

@@ -30,9 +30,6 @@ func TestEveryKindIsDescribed(t *testing.T) {
 			t.Errorf("two kinds are named %s", k)
 		}
 		names = append(names, d.name)
-		if d.opens == 0 {
-			t.Errorf("%s does not say whether it loads its queue", k)
-		}
 		if d.retry == 0 {
 			t.Errorf("%s has no retry rule", k)
 		}

@@ -106,7 +106,7 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 		return nil, fmt.Errorf("%w: %w", consumer.ErrUnavailable, err)
 	}
 
-	spec := b.specForInspection(ctx, &q.Queue, q.spec)
+	spec := q.spec
 	request := consumer.PeekRequest{
 		From: consumer.Position{Partition: p.Partition, Offset: p.Offset}, OnePartition: p.OnePartition,
 		State: lease.State(p.State), Group: p.Group, Blocking: p.Blocking, Max: p.Max,

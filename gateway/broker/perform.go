@@ -106,9 +106,9 @@ func (b *Broker) runCounts(ctx context.Context, q *Queue, op operation) outcome 
 		return outcome{depth: consumer.Depth{Counts: counts}, err: err}
 	}
 
-	// An autoscaler needs the exact counts of a queue, but a discovered, unused one has no workers yet.
-	spec := b.specForInspection(ctx, &q.Queue, q.spec)
-	if spec.MayBeForeign && !b.Consumer.Open(spec) && sparesReads(b, &q.Queue, &spec) && b.Catalog.OnlyFound(ctx, &q.Queue) {
+	// An autoscaler needs the exact counts of a queue, but one that was never loaded has no workers yet.
+	spec := q.spec
+	if spec.MayBeForeign && !b.Consumer.Open(spec) && sparesReads(b, &q.Queue, &spec) && b.Catalog.IsUntouched(ctx, &q.Queue) {
 		spareReads(b, &q.Queue, &spec)
 	}
 	counts, err := b.Consumer.CountsAt(ctx, spec, consumerOffsets(q, op.offsets))

@@ -5,8 +5,6 @@ import (
 	"strings"
 	"sync"
 
-	"golang.org/x/sync/semaphore"
-
 	"sqsgate/gateway/catalog"
 )
 
@@ -17,8 +15,6 @@ const maxParsed = 10000
 type queueCache struct {
 	mu     sync.RWMutex
 	parsed map[string]*Queue
-	// firstLoads has an entry for each queue that admitLoad has checked, by canonical name.
-	firstLoads map[string]*firstLoad
 }
 
 // cached returns the queue that was parsed from the given catalog entry, or nil.
@@ -48,29 +44,6 @@ func (c *queueCache) forget(name string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.parsed, name)
-	delete(c.firstLoads, name)
-}
-
-// firstLoadOf returns the state that admitLoad keeps for q.
-func (c *queueCache) firstLoadOf(q *catalog.Queue) *firstLoad {
-	c.mu.RLock()
-	load := c.firstLoads[q.Name]
-	c.mu.RUnlock()
-	if load != nil && load.incarnation == q.Incarnation {
-		return load
-	}
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if load = c.firstLoads[q.Name]; load != nil && load.incarnation == q.Incarnation {
-		return load
-	}
-	if c.firstLoads == nil {
-		c.firstLoads = map[string]*firstLoad{}
-	}
-	load = &firstLoad{incarnation: q.Incarnation, turn: semaphore.NewWeighted(1)}
-	c.firstLoads[q.Name] = load
-	return load
 }
 
 // same reports whether q was parsed from the given catalog entry. The catalog never modifies its maps, and q keeps

@@ -12,6 +12,7 @@ import (
 	"sqsgate/gateway/broker/forward"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/operator"
+	"sqsgate/internal/ydb"
 )
 
 // TopicLog reads the messages of a queue's topic, whatever their state in the queue. It works at any gateway, and also
@@ -48,6 +49,21 @@ func (l TopicLog) FirstSince(ctx context.Context, spans []consumer.Span, since t
 		}
 	}
 	return entries, reads.Wait()
+}
+
+// nextOffsets implements catalog.Options.NextOffsets.
+func (l TopicLog) nextOffsets(ctx context.Context, d *ydb.Description) (catalog.Offsets, error) {
+	var spans []consumer.Span
+	for _, p := range d.Partitions {
+		spans = append(spans, consumer.Span{Partition: p.ID, From: max(p.Committed, p.Start), End: p.End})
+	}
+
+	found, err := l.FirstSince(ctx, spans, d.ReadFrom)
+	next := catalog.Offsets{}
+	for _, e := range found {
+		next[e.Partition] = e.Offset
+	}
+	return next, err
 }
 
 // Message returns a message as a search shows it, but without a state.

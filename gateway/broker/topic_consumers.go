@@ -22,8 +22,7 @@ type ConsumerKind int
 const (
 	// OtherConsumer belongs to another application.
 	OtherConsumer ConsumerKind = iota
-	// QueueConsumer belongs to a queue. If that queue was discovered on an existing topic and never used,
-	// another application may be reading with the consumer.
+	// QueueConsumer belongs to a queue.
 	QueueConsumer
 	// SNSConsumer belongs to an SNS topic or to one of its subscriptions.
 	SNSConsumer

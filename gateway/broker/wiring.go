@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
@@ -59,7 +60,10 @@ func (b *Broker) catalogOptions() catalog.Options {
 	o.Database = b.Database
 	o.Clock = b.Clock
 	o.Journals = journals{b}
-	o.HasOldBacklog = b.loadExpiresBacklog
+	o.NextOffsets = func(ctx context.Context, q *catalog.Queue, d *ydb.Description) (catalog.Offsets, error) {
+		return NewTopicLog(b, q).nextOffsets(ctx, d)
+	}
+	o.IsNamed = func(name string) bool { return slices.Contains(b.opts.Declared, name) || b.IsTarget(name) }
 	o.OnChange = func(q catalog.Queue, deleted bool) {
 		b.Topics.QueueChanged(q.Name)
 		b.queueChanged(q, deleted)
@@ -96,7 +100,6 @@ func (b *Broker) consumerOptions(client Ydb_Topic_V1.TopicServiceClient) consume
 	o.Writers = b.Pool
 	o.Home = b.Homes
 	o.GroupsMoved = b.warnUnlessDrained
-	o.Loading = b.Catalog.NoteTaken
 	o.Resolve = b.resolveTarget
 	if b.Clustered() { // only then can another gateway change a retention period
 		o.Retention = b.Catalog.Retentions()

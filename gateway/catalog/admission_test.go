@@ -384,7 +384,7 @@ func TestConflictIsFoundAtALaterStart(t *testing.T) {
 	})
 }
 
-func TestLookupInAnOlderDeploymentStopsNoOther(t *testing.T) {
+func TestQueueOfAnOlderDeploymentStopsNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newServer(t)
 		older := s.admitted("@a")
@@ -392,7 +392,7 @@ func TestLookupInAnOlderDeploymentStopsNoOther(t *testing.T) {
 		newer := s.admitted("@b", stateRoot("other"))
 		s.create(newer.Catalog, "orders")
 		newer.stop()
-		s.lookUp(older.Catalog, "orders@b")
+		s.create(older.Catalog, "orders@b")
 
 		newer = s.admitted("@b", stateRoot("other"))
 		select {

@@ -438,7 +438,7 @@ func TestTopicsOfOthers(t *testing.T) {
 	if _, err := c.Get(s.ctx(), "plain"); !errors.Is(err, catalog.ErrNotFound) {
 		t.Errorf("a topic without the consumer: %v", err)
 	}
-	if q, err := c.Get(s.ctx(), "plain@reader"); err != nil || q.Consumer != "reader" || q.Topic != "/local/plain" {
+	if q, err := c.Get(s.ctx(), "plain@reader"); !errors.Is(err, catalog.ErrNotFound) || !errors.Is(err, catalog.ErrOnlyConsumer) {
 		t.Errorf("by its consumer: %+v, %v", q, err)
 	}
 	if _, err := c.Get(s.ctx(), "sqsgate/catalog@catalog"); !errors.Is(err, catalog.ErrInvalidName) {

@@ -3,135 +3,62 @@ package catalog
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
-	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
-	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog/internal/replica"
 	"sqsgate/internal/ydb"
 )
 
 // A consumer is either a queue's or a Topic API reader's. A gateway tells them apart by the catalog, and a reader by a mark
-// on the consumer. A consumer that a gateway adds has that mark at once. This file marks the others once their queue is
-// in use: those that were added in YDB, and those of releases up to 0.20.
+// on the consumer. A consumer that a gateway adds has that mark at once. This file marks the others: those that were
+// added in YDB, and those of releases up to 0.20.
+
+// errFutureStart means that a consumer's start time cannot be replaced by offsets yet.
+var errFutureStart = errors.New("its start time (read_from) lies in the future")
 
 // IsReader reports whether a consumer of the topic at an absolute path belongs to a Topic API reader, and not to a queue,
-// an SNS topic or YDB itself. That includes the consumer of a discovered, unused queue that nobody has claimed. The
-// result is false after an error.
-func (c *Catalog) IsReader(ctx context.Context, topic string, consumer *Ydb_Topic.Consumer) (bool, error) {
+// an SNS topic or YDB itself. It does no I/O.
+func (c *Catalog) IsReader(topic string, consumer *Ydb_Topic.Consumer) bool {
 	name := consumer.GetName()
 	if name == c.names.Consumer || name == ydb.CompactionConsumer || ydb.IsQueueConsumer(consumer) || ydb.Shared(consumer) {
-		return false, nil
+		return false
 	}
-	for _, e := range c.log.EntriesOn(topic) {
-		if e.Consumer == name {
-			if e.Claimed {
-				return false, nil
-			}
-			return c.ownership.checkOnlyFound(ctx, &e.Queue)
-		}
-	}
-	return true, nil
+
+	// An earlier release may have left an entry on a reader's consumer; see migrate_looked_up.go.
+	return !slices.ContainsFunc(c.log.EntriesOn(topic), func(e replica.Entry) bool {
+		return e.Consumer == name && (e.Claimed || !ydb.AddedByReader(consumer))
+	})
 }
 
-// ErrReadersConsumer rejects an operator's change that would load a queue, and so take its consumer from a reader.
-var ErrReadersConsumer = api.Errorf(api.UnsupportedOperation,
-	"The queue's consumer was only looked up, so it may belong to a Topic API reader, which this change would stop. "+
-		"To move a reader past messages, run 'sqsgate readers skip' or 'sqsgate readers seek'. "+
-		"To make a queue of the consumer instead, set the queue's MessageRetentionPeriod.")
-
-// CheckChangeable returns ErrReadersConsumer if q is a discovered, unused queue with a non-default consumer that nobody
-// has claimed, and ErrUnavailable if that cannot be checked.
-func (c *Catalog) CheckChangeable(ctx context.Context, q *Queue) error {
-	if e, _ := c.log.Entry(q.Name); e.Claimed {
-		return nil
-	}
-	isReaders, err := c.deleter.keepsConsumer(ctx, q)
-	if isReaders {
-		return ErrReadersConsumer
-	}
-	return err
-}
-
-// Claim records that CreateQueue or a declaration has named the existing queue q, whose consumer is therefore no reader's.
-func (c *Catalog) Claim(ctx context.Context, q *Queue) error {
-	if err := c.CheckChangeable(ctx, q); !errors.Is(err, ErrReadersConsumer) {
-		return err
-	}
-	o, err := c.log.Append(ctx, replica.Record{Op: replica.OpSet, Name: q.Name, Incarnation: q.Incarnation, Claimed: true})
-	if err != nil {
-		return fmt.Errorf("claiming the consumer of queue %s: %w", q.Name, err)
-	}
-	if o.Verdict == replica.Applied { // A mark in the background could land after the client's DeleteQueue, and stay.
-		c.watch.makeDue(q)
-		c.watch.keepUnread(ctx, &o.Entry, keepCheckWait)
-	}
-	return nil
-}
-
-// unmark returns the consumer of a claimed queue that is deleted unused to its readers.
-func (d *deleter) unmark(ctx context.Context, e *replica.Entry) error {
-	if !e.Claimed {
-		return nil
-	}
-	t, err := d.server.Describe(ctx, e.Topic)
-	if err == nil && ydb.IsQueueConsumer(ydb.ConsumerOf(t, e.Consumer)) {
-		_, err = d.server.Alter(ctx, &Ydb_Topic.AlterTopicRequest{Path: e.Topic, AlterConsumers: []*Ydb_Topic.AlterConsumer{ydb.UnmarkQueue(e.Consumer)}})
-	}
-	return asUnavailable(err)
-}
-
-// NoteTaken records that a queue is in use, because it has been loaded or has got a MessageRetentionPeriod. Its consumer is
-// then marked in the background. topic is an absolute path. NoteTaken does no I/O.
-func (c *Catalog) NoteTaken(topic, consumer string) {
-	if ydb.IsQueueConsumerName(consumer) {
-		return
-	}
-	for _, e := range c.log.EntriesOn(topic) {
-		if e.Consumer == consumer {
-			c.watch.checkNow(&e.Queue)
-		}
-	}
-}
-
-// markConsumer marks the consumer of e on the topic t, if the queue is in use or claimed.
+// markConsumer marks the consumer of e on the topic t. After a failure, the periodic check tries again.
 func (w *retentionWatch) markConsumer(ctx context.Context, e *replica.Entry, t *Ydb_Topic.DescribeTopicResult) {
 	consumer := ydb.ConsumerOf(t, e.Consumer)
 	if ydb.IsQueueConsumer(consumer) {
 		return
 	}
-	onlyFound, err := w.ownership.checkOnlyFound(ctx, &e.Queue)
-	if err != nil {
-		w.retrySoon(&e.Queue)
-		return
-	}
-	if onlyFound && !e.Claimed {
-		return
-	}
 
-	// The mark replaces read_from, so it waits until the messages which that setting hides are expired or committed.
+	var err error
 	readFrom := ydb.ReadFrom(consumer)
-	expired := !onlyFound && w.clock.Server().Sub(readFrom) > replica.RetentionOf(e.Attributes)
-	if !readFrom.IsZero() && !expired && !w.hasPassed(ctx, e, readFrom) {
+	if !readFrom.IsZero() { // The mark replaces the start time.
+		err = w.commitHidden(ctx, &e.Queue)
+	}
+	if errors.Is(err, errFutureStart) || errors.Is(err, ErrConnected) || (err == nil && !w.beginMark(&e.Queue)) {
 		w.retrySoon(&e.Queue)
 		return
 	}
-	if !w.beginMark(&e.Queue) {
-		return
-	}
 
-	own, _ := w.retainer.needOf(e) // The attributes were valid when they were recorded.
-	err = w.retainer.alterRetention(ctx, e, own, func(p retentionPlan) *Ydb_Topic.AlterTopicRequest {
-		now := ydb.ConsumerOf(p.topic, e.Consumer)
-		if now == nil || ydb.IsQueueConsumer(now) || !ydb.ReadFrom(now).Equal(readFrom) {
-			return nil
-		}
-		return &Ydb_Topic.AlterTopicRequest{Path: e.Topic, AlterConsumers: []*Ydb_Topic.AlterConsumer{ydb.MarkQueue(e.Consumer)}}
-	})
+	if err == nil {
+		err = w.server.Change(ctx, e.Topic, func(t *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
+			now := ydb.ConsumerOf(t, e.Consumer)
+			if !e.IsOn(t) || ydb.IsQueueConsumer(now) || !ydb.ReadFrom(now).Equal(readFrom) {
+				return nil, nil
+			}
+			return &Ydb_Topic.AlterTopicRequest{Path: e.Topic, AlterConsumers: []*Ydb_Topic.AlterConsumer{ydb.MarkQueue(e.Consumer)}}, nil
+		})
+	}
 	if err != nil && !gone(err) {
 		w.retrySoon(&e.Queue)
 		w.logger.LogAttrs(ctx, slog.LevelWarn, "cannot mark a consumer as a queue's, so a Topic API reader that is given its name can take the queue's messages",
@@ -139,25 +66,36 @@ func (w *retentionWatch) markConsumer(ctx context.Context, e *replica.Entry, t *
 	}
 }
 
-// hasPassed reports whether the consumer of e is known to have committed all messages that precede its read_from. It
-// compares the commits with the first end offsets that it has seen after that time, and so reads no message.
-func (w *retentionWatch) hasPassed(ctx context.Context, e *replica.Entry, readFrom time.Time) bool {
-	if !readFrom.Before(w.clock.Server()) {
-		return false
+// commitHidden commits the messages that the start time of q's consumer hides, so that they stay hidden without it. It
+// returns errFutureStart, or ErrConnected if it would have to move a consumer that is being read with.
+func (c *Catalog) commitHidden(ctx context.Context, q *Queue) error {
+	d, err := c.DescribeConsumer(ctx, q, q.Consumer)
+	if err != nil || d.ReadFrom.IsZero() {
+		return err
 	}
-	d, err := w.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: e.Topic, Consumer: e.Consumer})
-	if err != nil || d.Topic == nil {
-		return false
+	if d.ReadFrom.After(c.ServerTime()) {
+		return errFutureStart
 	}
 
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	watched := w.of(&e.Queue)
-	if !watched.readFrom.Equal(readFrom) {
-		watched.readFrom = readFrom
-		watched.ends = partitionEnds(d)
+	next, err := c.opts.NextOffsets(ctx, q, d)
+	if err != nil || !slices.ContainsFunc(d.Partitions, func(p ydb.Partition) bool { return next[p.ID] > max(p.Committed, p.Start) }) {
+		return err
 	}
-	return !slices.ContainsFunc(d.Partitions, func(p ydb.Partition) bool { return max(p.Committed, p.Start) < watched.ends[p.ID] })
+	if slices.ContainsFunc(d.Partitions, func(p ydb.Partition) bool { return p.Reader != "" }) {
+		return ErrConnected
+	}
+	return (&Readers{Queue: *q, catalog: c}).Move(ctx, q.Consumer, d, next, next)
+}
+
+// unmark returns the consumer of a queue that is deleted unused to its readers.
+func (d *deleter) unmark(ctx context.Context, e *replica.Entry) error {
+	err := d.server.Change(ctx, e.Topic, func(t *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
+		if !e.IsOn(t) || !ydb.HasQueueMark(ydb.ConsumerOf(t, e.Consumer)) {
+			return nil, nil
+		}
+		return &Ydb_Topic.AlterTopicRequest{Path: e.Topic, AlterConsumers: []*Ydb_Topic.AlterConsumer{ydb.ClearReadFrom(e.Consumer)}}, nil
+	})
+	return asUnavailable(err)
 }
 
 // beginMark reports whether the backoff allows marking the consumer now, and if so extends the backoff.

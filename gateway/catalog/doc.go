@@ -13,7 +13,7 @@
 // The log knows nothing of the queues' topics. Its clients do, and wire.go shows what each of them depends on:
 //
 //   - resolver finds the queue for a name (lookup.go);
-//   - creator creates, adopts and restores queues, and rolls back failed creations (create.go);
+//   - creator creates, adopts and restores queues, and rolls back failed creations (create.go, claim.go);
 //   - deleter deletes queues and drops their topics (delete.go);
 //   - setter changes attributes (set.go);
 //   - verifier removes queues whose topic has disappeared (verify.go);
@@ -56,7 +56,7 @@
 //
 // A topic is dropped with its last entry only if a gateway has created it; own_topic.go establishes that.
 //
-// A topic created by another application, including a table's changefeed, is adopted as a queue if it has the queue's
+// A topic created by another application, including a table's changefeed, is adopted as a queue if it has the default
 // YDB consumer (similar to a Kafka consumer group): the periodic scan or Get appends a record for it. A queue whose
 // topic or consumer was dropped externally is "orphaned": it leaves the catalog, but its journal is kept for an hour.
 // If the topic has the consumer again by then, the queue is restored with its state.

@@ -59,3 +59,10 @@ func (c *Catalog) RecordSettingsAt(ctx context.Context, level format.Level) erro
 // AssumeLogRetention makes a running catalog act as if the server kept the records of its log for the given time. Such
 // servers keep them for at least a week, which is too long for a quick test.
 func (c *Catalog) AssumeLogRetention(kept time.Duration) { c.log.SetRetention(kept) }
+
+// CheckRetention runs the periodic check of a queue's retention now.
+func (c *Catalog) CheckRetention(ctx context.Context, name string) {
+	e, _ := c.log.Entry(name)
+	c.watch.makeDue(&e.Queue)
+	c.watch.keepUnread(ctx, &e, objectTimeout)
+}

@@ -110,17 +110,17 @@ func TestRetentionFollowsTheLastRecordOfTwoGateways(t *testing.T) {
 func TestRepairSparesAPeriodThatWasRaisedDuringItsCheck(t *testing.T) {
 	onProfiles(t, func(t *testing.T, s *server) {
 		c, _ := s.gateway(nil)
-		s.createTopic("/local/t", "named")
-		q := s.lookUp(c, "t@named")
-		testcheck.Elapse(time.Minute)
+		s.createTopic("/local/t", consumer)
+		q := s.lookUp(c, "t")
+		s.setAvailability(q.Topic, time.Second)
+		testcheck.Elapse(10 * time.Minute)
 
 		isDescription := func(p topicd.Passing) bool { return p.Path == q.Topic && p.Direction != topicd.FromClient }
-		receive := func() error {
-			c.NoteReceive(&q)
-			testcheck.Sleep(2 * heldFor) // The repair runs in the background.
+		check := func() error {
+			c.CheckRetention(s.ctx(), q.Name)
 			return nil
 		}
-		err := s.whileHeld(isDescription, receive, func() { s.set(c, q.Name, unread, "720000") })
+		err := s.whileHeld(isDescription, check, func() { s.set(c, q.Name, unread, "720000") })
 
 		testcheck.Must(t, err)
 		s.wantKept(q, 200*time.Hour+keptMargin)

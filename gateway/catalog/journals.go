@@ -5,8 +5,8 @@ import "context"
 // Journals creates and removes the journals of queues, which are their logs of receives and deletes. Any gateway may
 // call each method any number of times for one queue.
 type Journals interface {
-	// Create creates a new queue's journal. It is called before the queue's topic is created, but not for a queue that
-	// was discovered on an existing topic.
+	// Create creates a new queue's journal. It is called before the queue's topic is created, but not for a queue whose
+	// consumer already exists.
 	Create(ctx context.Context, q Queue) error
 	// Path returns the path that the journal of a queue has or would have.
 	Path(q Queue) string

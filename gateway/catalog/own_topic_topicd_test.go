@@ -292,7 +292,8 @@ func TestOnlyConsumersThatAGatewayAddsAreMarked(t *testing.T) {
 		s.createWith(c, "q@app", nil)
 		s.createWith(c, "q@joins", nil)
 		s.createWith(c, snsentry.Topic("feed"), attributes{"YdbTopic": "q"})
-		_, err := c.Get(s.ctx(), "q@named")
+		s.createWith(c, "q", nil)
+		_, err := c.SNS().Target(s.ctx(), "q@named")
 		testcheck.Must(t, err)
 		testcheck.Must(t, s.setting(c, unread, "1209600")())
 

@@ -53,23 +53,18 @@ func (c *Catalog) Readers(ctx context.Context, name string) (*Readers, error) {
 		return nil, ErrNotFound
 	}
 
-	names, err := c.readerNames(ctx, topic, t)
-	return &Readers{Queue: q, Names: names, catalog: c, topic: t}, err
+	return &Readers{Queue: q, Names: c.readerNames(topic, t), catalog: c, topic: t}, nil
 }
 
 // readerNames returns the sorted names of the readers of t, whose absolute path is topic.
-func (c *Catalog) readerNames(ctx context.Context, topic string, t *Ydb_Topic.DescribeTopicResult) (names []string, err error) {
+func (c *Catalog) readerNames(topic string, t *Ydb_Topic.DescribeTopicResult) (names []string) {
 	for _, consumer := range t.GetConsumers() {
-		isReader, err := c.IsReader(ctx, topic, consumer)
-		if err != nil {
-			return nil, asUnavailable(err)
-		}
-		if isReader {
+		if c.IsReader(topic, consumer) {
 			names = append(names, consumer.GetName())
 		}
 	}
 	slices.Sort(names)
-	return names, nil
+	return names
 }
 
 // HasConsumer reports whether the topic has a consumer of this name, which need not be a reader's.
@@ -93,8 +88,8 @@ func (r *Readers) KeepsTopic(reader string) bool {
 func (r *Readers) Drop(ctx context.Context, reader string) (topicDropped bool, err error) {
 	c := r.catalog
 	name := c.names.Name(r.Queue.Topic) + "@" + reader
-	if lookedUp, found := c.log.Entry(name); found {
-		if _, err := c.deleter.unlist(ctx, lookedUp); err != nil && !errors.Is(err, ErrNotFound) {
+	if e, found := c.log.Entry(name); found { // See migrate_looked_up.go.
+		if _, err := c.deleter.unlist(ctx, e); err != nil && !errors.Is(err, ErrNotFound) {
 			return false, err
 		}
 	}
@@ -135,8 +130,7 @@ func (c *Catalog) deleteAndNoteKeepers(ctx context.Context, e replica.Entry, las
 		return q, err
 	}
 
-	names, _ := c.readerNames(ctx, e.Topic, last.Topic) // The queue is deleted all the same.
-	if len(names) > 0 {
+	if names := c.readerNames(e.Topic, last.Topic); len(names) > 0 {
 		c.logger.LogAttrs(ctx, slog.LevelWarn, "the topic of a deleted queue stays for its Topic API readers",
 			slog.String("queue", e.Name), slog.String("topic", e.Topic), slog.Any("readers", names),
 			slog.String("remedy", fmt.Sprintf("run 'sqsgate readers drop %s READER' for each reader that is no longer needed", e.Name)))

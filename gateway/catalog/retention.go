@@ -146,15 +146,18 @@ func (p retentionPlan) satisfies(consumer string) bool {
 
 // shortestPeriod returns the shortest topic retention period that is safe for every consumer. A consumer
 // that the catalog does not know is assumed to need the current period, unless it has the "important" flag
-// or an availability period. reason says which consumer needs the period.
+// or an availability period of its own. The default one may be left from a queue that the consumer once was. reason says
+// which consumer needs the period.
 func (p retentionPlan) shortestPeriod() (period time.Duration, reason string) {
 	for _, c := range p.topic.GetConsumers() {
 		n, known := p.needs[c.GetName()]
+		availability := c.GetAvailabilityPeriod().AsDuration()
+		mayBeLeftOver := availability == defaultAvailability && availability < p.period()
 		var unread time.Duration
 		switch {
 		case known && !n.metBy(c):
 			unread = n.unread
-		case !known && !c.GetImportant() && c.GetAvailabilityPeriod().AsDuration() == 0:
+		case !known && !c.GetImportant() && (availability == 0 || mayBeLeftOver):
 			unread = p.period()
 		}
 		if n.all > period {
@@ -191,6 +194,9 @@ func (p retentionPlan) shortened(own need, asked lowering) (period time.Duration
 	period, reason = p.shortestPeriod()
 	return min(p.period(), max(floor, period)), reason
 }
+
+// defaultAvailability is the availability period of a queue without a MessageRetentionPeriod.
+const defaultAvailability = replica.DefaultRetention + availabilityMargin
 
 // snsTopicAvailability is how long an SNS topic's consumer keeps unread messages if no subscription needs them. It
 // covers the deduplication window of a FIFO topic.

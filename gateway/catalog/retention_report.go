@@ -55,24 +55,7 @@ func (c *Catalog) ReportedRetention(ctx context.Context, q *Queue) int64 {
 // IsReportedRetention reports whether a client's MessageRetentionPeriod, in canonical form, is the shorter period that q
 // reports because of its topic. The client has then probably read the value, and has not chosen it. The errors are those
 // of TopicAttributes.
-//
-// It is false for a consumer that gets its availability period only once it is used. That queue would soon report a longer
-// period than the client has set.
 func (c *Catalog) IsReportedRetention(ctx context.Context, q *Queue, value string) (bool, error) {
-	if !shortens(q, value) || c.ownership.repairAwaitsUse(q) {
-		return false, nil
-	}
-
-	t, err := c.DescribeSettings(ctx, q)
-	if err != nil {
-		return false, err
-	}
-	return inSeconds(shortfallOf(q, t).reported(q)) == value, nil
-}
-
-// WasReportedRetention is like IsReportedRetention, but also accepts the period that q reported before CreateQueue or a
-// receive gave its consumer an availability period.
-func (c *Catalog) WasReportedRetention(ctx context.Context, q *Queue, value string) (bool, error) {
 	if !shortens(q, value) {
 		return false, nil
 	}
@@ -80,10 +63,6 @@ func (c *Catalog) WasReportedRetention(ctx context.Context, q *Queue, value stri
 	t, err := c.DescribeSettings(ctx, q)
 	if err != nil {
 		return false, err
-	}
-	unrepaired := shortfall{promised: replica.RetentionOf(q.Attributes), kept: t.GetRetentionPeriod().AsDuration()}
-	if c.ownership.repairAwaitsUse(q) && q.LacksChosenPeriod() && inSeconds(unrepaired.reported(q)) == value {
-		return true, nil
 	}
 	return inSeconds(shortfallOf(q, t).reported(q)) == value, nil
 }
@@ -103,6 +82,9 @@ func (c *Catalog) TopicRetentionAfter(ctx context.Context, q *Queue, set map[str
 		p.assume(p.longerAvailability(q.Consumer))
 	}
 	period, reason = p.shortened(own, Edit{Set: set}.lowers(q.Attributes))
+	if queue := c.retainer.dependentQueue(p, e); queue != "" && period < p.period() {
+		return p.period(), "the queue " + queue + " has no " + attrRetention + ", and could lose old messages", err
+	}
 	return period, reason, err
 }
 

@@ -149,8 +149,10 @@ func TestRetentionOfOtherConsumersIsNotLowered(t *testing.T) {
 		s.wantPeriod("/local/theirs", 90*time.Minute)
 
 		s.createTopic("/local/adopted", "reader")
+		adopted := s.createWith(c, "adopted@reader", nil)
+		kept := ydb.KeptFor(s.describe(adopted.Topic), "reader")
 		s.set(c, "adopted@reader", all, "5")
-		s.wantPeriod("/local/adopted", 2*time.Hour)
+		s.wantKept(adopted, kept)
 
 		// The default consumer keeps its unread messages by an availability period, if the server has those.
 		s.createTopic("/local/default", consumer)
@@ -165,15 +167,16 @@ func TestRetentionOfOtherConsumersIsNotLowered(t *testing.T) {
 	})
 }
 
-// A consumer that is added to a queue's topic without CreateQueue is a queue with default attributes.
+// A queue with default attributes raises the retention of a gateway's topic, however it has got its consumer.
 func TestAdoptedQueueKeepsItsMessages(t *testing.T) {
 	withAndWithoutAvailability(t, func(_ *testing.T, s *server) {
 		c, _ := s.gateway(func(o *catalog.Options) { o.AutoCreateConsumer = true })
 		s.createWith(c, "a", attributes{unread: "60", all: "5"})
 		s.createWith(c, "b", attributes{unread: "60", all: "5"})
 		s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/a", AddConsumers: []*Ydb_Topic.Consumer{{Name: "added"}}})
+		s.createWith(c, "a@added", nil)
 		for _, name := range []string{"a@added", "b@automatic"} {
-			q, err := c.Get(s.ctx(), name)
+			q, err := c.SNS().Target(s.ctx(), name)
 			testcheck.Must(s.t, err)
 			s.wantKept(q, fourDays)
 		}

@@ -36,20 +36,22 @@ const (
 // scanner finds topics that were created or dropped externally, and completes the work that any gateway has left
 // unfinished. Only its own goroutine uses it.
 type scanner struct {
-	log      *replica.Log
-	server   *scheme.Client
-	names    replica.Names
-	keys     *keylock.Mutex
-	retainer *retainer
-	deleter  *deleter
-	verifier *verifier
-	creator  *creator
-	clock    *clock.Clock
-	logger   *slog.Logger
+	log       *replica.Log
+	server    *scheme.Client
+	names     replica.Names
+	keys      *keylock.Mutex
+	ownership *ownership
+	retainer  *retainer
+	deleter   *deleter
+	verifier  *verifier
+	creator   *creator
+	clock     *clock.Clock
+	logger    *slog.Logger
 
-	interval         time.Duration // Options.RefreshInterval
-	journals         Journals      // Options.Journals
-	findsChangefeeds bool          // Options.Tables is set
+	interval         time.Duration     // Options.RefreshInterval
+	journals         Journals          // Options.Journals
+	findsChangefeeds bool              // Options.Tables is set
+	isNamed          func(string) bool // Options.IsNamed
 	failures         prometheus.Counter
 
 	scans int
@@ -63,6 +65,8 @@ type scanner struct {
 	pace   *rate.Limiter // limits directory listings
 	// markersSeen holds when a scan first listed each marker directory (marker.go).
 	markersSeen map[string]time.Time
+	// settled holds when settleLookedUp has last checked a queue, by incarnation.
+	settled map[uint64]time.Time
 }
 
 func newScanFailures(r prometheus.Registerer) prometheus.Counter {
@@ -118,6 +122,7 @@ func (w *scanner) scan(ctx context.Context) (failed []error) {
 	w.scans++
 	var found *listing
 	steps := []func(context.Context) []error{
+		w.settleLookedUp,
 		func(ctx context.Context) []error {
 			found = w.listRoot(ctx)
 			return found.failed

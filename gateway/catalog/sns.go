@@ -40,6 +40,8 @@ type SNS struct {
 
 	topicRetention time.Duration // Options.TopicRetention
 
+	target func(ctx context.Context, name string) (Queue, error) // Catalog.getOrAddConsumer
+
 	running context.Context // ends when Catalog.Run returns
 }
 
@@ -54,15 +56,8 @@ func (s SNS) Lifetime() context.Context { return s.running }
 func (s SNS) CatchUp(ctx context.Context) error { return s.log.SharedCatchUp(ctx) }
 
 // Target returns the queue that a subscription delivers to, with the errors of Catalog.Get. It may add a missing
-// consumer despite RestrictLookups, because the subscriber was authorized to create the queue, and an SNS message for a
-// missing queue is lost.
-func (s SNS) Target(ctx context.Context, name string) (Queue, error) {
-	if snsentry.Is(name) {
-		return Queue{}, ErrNotFound
-	}
-	e, err := s.resolver.resolveOrAddConsumer(ctx, name, true)
-	return e.Queue, err
-}
+// consumer, because the subscriber was authorized to create the queue, and an SNS message for a missing queue is lost.
+func (s SNS) Target(ctx context.Context, name string) (Queue, error) { return s.target(ctx, name) }
 
 // Get returns an entry. It asks the server only if the entry is unknown or incomplete.
 func (s SNS) Get(ctx context.Context, name string) (Queue, error) {

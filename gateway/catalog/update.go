@@ -73,9 +73,6 @@ func (c *Catalog) Update(ctx context.Context, name string, change func(Queue) (E
 
 	u := update{setter: c.setter, beforeChange: c.beforeChange, name: e.Name, unsettled: map[string]bool{}}
 	q, err := u.run(ctx, settling, change)
-	if e.Attributes[attrRetention] == "" && q.Attributes[attrRetention] != "" {
-		c.NoteTaken(q.Topic, q.Consumer)
-	}
 	if len(u.unsettled) == 0 {
 		return q, err
 	}

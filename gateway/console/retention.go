@@ -38,7 +38,11 @@ func (c *Console) confirmRetention(r *http.Request, form input, q *admin.Queue, 
 	}
 
 	field := api.AttrRetention
-	if period := periodOf(set, field); set[field] != "" && form.problems[field] == "" && period < periodOf(q.Attributes, field) {
+	lifetime := periodOf(q.Attributes, field)
+	if entry.LacksChosenPeriod() { // The queue shows a period, but does not apply it.
+		lifetime = entry.Lifetime()
+	}
+	if period := periodOf(set, field); set[field] != "" && form.problems[field] == "" && period < lifetime {
 		box = consent{Field: field, Name: "expire", Label: "Let these messages expire", Value: set[field]}
 		ctx, cancel := context.WithTimeout(ctx, viewTimeout)
 		defer cancel()

@@ -16,7 +16,7 @@ import (
 
 // Options configures a Declarer. All fields but Queues and Audit are required.
 type Options struct {
-	// Queues lists the queues that the caller is about to pass to DeclareAll; see [Declarer.ApplyFirstPeriod].
+	// Queues lists the queues that the caller is about to pass to DeclareAll; see [Declarer.PolicyPending].
 	Queues []Queue
 
 	Broker   *broker.Broker
@@ -41,8 +41,6 @@ type Declarer struct {
 	opts    Options
 	broker  *broker.Broker
 	pending *pending.Table
-	// periods holds the MessageRetentionPeriod values from Options.Queues, by queue name. The map is immutable.
-	periods map[string]*pendingPeriod
 	// guarded holds the queues from Options.Queues that can affect an SNS delivery's access, by name. The map is immutable.
 	guarded map[string]*Queue
 	denials periodDenials
@@ -52,8 +50,5 @@ type Declarer struct {
 
 // New returns a Declarer. It applies nothing yet.
 func New(o Options) *Declarer {
-	return &Declarer{
-		opts: o, broker: o.Broker, pending: o.Pending,
-		periods: pendingPeriods(o.Queues, o.Policies), guarded: guardedQueues(o.Queues, o.Policies),
-	}
+	return &Declarer{opts: o, broker: o.Broker, pending: o.Pending, guarded: guardedQueues(o.Queues, o.Policies)}
 }

@@ -154,7 +154,7 @@ func lacksRight(err error) bool {
 func (r *attempt) warnOfDenial(d *deniedPeriod, cause error) {
 	effect := "the stored period applies, and the next start tries again"
 	if d.isLonger() {
-		effect = "the gateway keeps trying; until then, a queue that was never loaded rejects receives and all other requests that would load it"
+		effect = "the stored period applies, and the gateway keeps trying"
 	}
 
 	r.logOf(d.stored.Name).Warn("the declared MessageRetentionPeriod is denied; grant the gateway the right that it lacks",

@@ -27,9 +27,6 @@ type updatePlan struct {
 	steps     []map[string]string
 	tags      map[string]string
 	conflicts []declarationConflict
-	// onlyFound means that the plan sets MessageRetentionPeriod on a queue that was discovered on an existing topic and
-	// never used; see Catalog.OnlyFound.
-	onlyFound bool
 }
 
 // declarationConflict is a configured setting that the stored state does not allow.
@@ -49,14 +46,10 @@ func planQueue(ctx context.Context, c *catalog.Catalog, d *Queue, stored catalog
 	delete(changes, api.AttrFifoQueue)
 	delete(changes, api.AttrRedrivePolicy)
 
-	// If the queue is on an existing topic and was never loaded, store MessageRetentionPeriod even if it equals the
-	// default. Only an explicit value may expire the topic's backlog, or raise the topic's retention.
-	if period := d.Attributes[api.AttrRetention]; period != "" {
-		takes, onlyFound := takesFirstPeriod(ctx, c, &stored)
-		p.onlyFound = onlyFound
-		if takes {
-			changes[api.AttrRetention] = period
-		}
+	// On another application's topic, only a stored MessageRetentionPeriod expires messages or raises the topic's
+	// retention. So it is stored even if it equals the default.
+	if period := d.Attributes[api.AttrRetention]; period != "" && stored.LacksChosenPeriod() {
+		changes[api.AttrRetention] = period
 	}
 
 	p.addSteps(changes, func(step map[string]string) error {

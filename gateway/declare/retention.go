@@ -40,10 +40,10 @@ type shortening struct {
 // needsGuard reports whether an attribute change must wait for a backlog check, because it shortens the
 // MessageRetentionPeriod of a queue or subscription that is in use. A queue that gets dead letters or SNS messages is
 // in use even if it was never loaded.
-func (r *attempt) needsGuard(step map[string]string, stored *catalog.Queue, onlyFound bool) bool {
+func (r *attempt) needsGuard(ctx context.Context, step map[string]string, stored *catalog.Queue) bool {
 	_, sets := step[api.AttrRetention]
 	shortens := sets && api.QueueInt(step, api.AttrRetention) < api.QueueInt(stored.Attributes, api.AttrRetention)
-	return shortens && (!onlyFound || r.broker.IsTarget(stored.Name))
+	return shortens && (!r.opts.Catalog.IsUntouched(ctx, stored) || r.broker.IsTarget(stored.Name))
 }
 
 func (r *attempt) postponeShortening(s shortening) {
@@ -151,9 +151,15 @@ func (r *attempt) checkAge(ctx context.Context, q *catalog.Queue, limit time.Dur
 
 // storeKeptDefault sets MessageRetentionPeriod to its default explicitly, after a backlog has prevented applying a
 // shorter value. Without the attribute, the gateway would not raise the retention of another application's topic, which
-// may be shorter than either value.
+// may be shorter than either value. It stores nothing if the default would expire a message.
 func (r *attempt) storeKeptDefault(ctx context.Context, s *shortening) {
 	if s.stored.OnOwnTopic() || r.storedEntry(s.stored.Name).Attributes[api.AttrRetention] != "" {
+		return
+	}
+
+	searching, cancel := context.WithTimeout(ctx, backlogWait)
+	defer cancel()
+	if r.checkAge(searching, &s.stored, time.Duration(api.QueueInt(nil, api.AttrRetention))*time.Second) != nil {
 		return
 	}
 

@@ -164,8 +164,7 @@ func (r *readers) refreshTopic(ctx context.Context, q *catalog.Queue) error {
 	consumers, err := r.broker.TopicConsumers(ctx, q)
 	if err == nil {
 		consumers = slices.DeleteFunc(consumers, func(c broker.TopicConsumer) bool {
-			isReader, _ := r.broker.Catalog.IsReader(ctx, q.Topic, c.Described) // The next refresh repeats a check that has failed.
-			return !isReader
+			return !r.broker.Catalog.IsReader(q.Topic, c.Described)
 		})
 		list = r.admit(topicKeyOf(q), consumers)
 		err = r.measure(ctx, q, list)

@@ -81,7 +81,7 @@ func shownConsumer(c *topicConsumer) admin.TopicConsumer {
 	if !c.Important {
 		out.KeptSeconds = new(int64(c.Kept / time.Second))
 	}
-	if c.Kind == broker.QueueConsumer && c.Entry != nil {
+	if c.Kind == broker.QueueConsumer && c.Entry != nil && !c.Entry.LacksChosenPeriod() {
 		out.ExpirySeconds = new(api.QueueInt(c.Entry.Attributes, api.AttrRetention))
 	}
 

@@ -133,7 +133,7 @@ func (o *Overview) earliestDeadLetter(q *broker.Queue, source string) int64 {
 	from, _ := o.broker.Catalog.Cached(source)
 	earliest := o.expiredUpTo(q)
 	if q.FIFO { // In a FIFO queue, dead-lettering restarts a message's retention period.
-		earliest -= 1000 * api.QueueInt(from.Attributes, api.AttrRetention)
+		earliest -= from.Lifetime().Milliseconds()
 	}
 
 	var topicCreated int64

@@ -18,14 +18,30 @@ func (o *Overview) expiryWarnings(q *catalog.Queue, shown *admin.Queue) (warning
 		return nil
 	}
 
+	// Only the topic removes such a queue's messages. If it does so early, the queue shows that shorter period.
+	if q.LacksChosenPeriod() && shownRetention(shown) == retentionSeconds(q) {
+		return unchosenPeriodWarnings(shown)
+	}
+
 	target := o.standardDeadLetterQueue(q, shown.DeadLetter.Target)
 	if operator.NearsExpiry(q.PeriodUsed(o.opts.Now(), *age, shownRetention(shown)), shownRetention(shown)) {
 		warnings = append(warnings, expiryWarning(target, shown))
 	}
-	if target != nil && operator.NearsExpiry(target.PeriodUsed(o.opts.Now(), *age, retentionSeconds(target)), retentionSeconds(target)) {
+	keepsAge := target != nil && !q.LacksChosenPeriod() && !target.LacksChosenPeriod()
+	if keepsAge && operator.NearsExpiry(target.PeriodUsed(o.opts.Now(), *age, retentionSeconds(target)), retentionSeconds(target)) {
 		warnings = append(warnings, deadLetterExpiryWarning(target, *age))
 	}
 	return warnings
+}
+
+// unchosenPeriodWarnings warns if the oldest message of a queue nears the default period, for which its topic is certain
+// to keep it.
+func unchosenPeriodWarnings(shown *admin.Queue) []string {
+	if !operator.NearsExpiry(*shown.OldestAgeSeconds, shownRetention(shown)) {
+		return nil
+	}
+	return []string{fmt.Sprintf("the oldest message is %s old. The queue has no %s, so the topic decides when messages are lost. "+
+		"Compare this age with how long the topic keeps the consumer's messages", time.Duration(*shown.OldestAgeSeconds)*time.Second, api.AttrRetention)}
 }
 
 // standardDeadLetterQueue returns the named dead-letter queue of a standard queue, or nil if no messages are moved

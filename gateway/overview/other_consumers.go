@@ -7,22 +7,14 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"sqsgate/codec"
 	"sqsgate/gateway/broker"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/ydb"
 )
 
-const (
-	// namedConsumers limits how many consumers one warning lists.
-	namedConsumers = 20
-	// readersTimeout bounds the calls that show who reads a topic, and readerChecks limits how many of those calls
-	// run at a time.
-	readersTimeout = 3 * time.Second
-	readerChecks   = 8
-)
+// namedConsumers limits how many consumers one warning lists.
+const namedConsumers = 20
 
 // warnOfOthers lists, as warnings, the other consumers of a queue's topic that would get messages redriven or replayed to it.
 //
@@ -30,7 +22,7 @@ const (
 // was written to the topic. The timestamp is therefore the send time of the oldest original, in Unix milliseconds, or 0 if
 // the originals were never in this queue. Pass mixed=true if some messages may come from other queues.
 func (o *Overview) warnOfOthers(ctx context.Context, to *catalog.Queue, sent int64, mixed bool) []string {
-	consumers, err := o.readersOf(ctx, to)
+	consumers, err := o.broker.TopicConsumers(ctx, to)
 	if err != nil {
 		return []string{fmt.Sprintf("The copies for %s may reach other consumers too. Its topic could not be described: %v.", to.Name, err)}
 	}
@@ -65,34 +57,6 @@ func (o *Overview) warnOfOthers(ctx context.Context, to *catalog.Queue, sent int
 			"That can apply to %s.", to.Name, enumerate(younger)))
 	}
 	return warnings
-}
-
-// readersOf lists the consumers of a queue's topic. It attributes a non-default consumer to another application if the
-// consumer has never been used as a queue, or if that cannot be checked.
-func (o *Overview) readersOf(ctx context.Context, q *catalog.Queue) ([]broker.TopicConsumer, error) {
-	ctx, cancel := context.WithTimeout(ctx, readersTimeout)
-	defer cancel()
-
-	consumers, err := o.broker.TopicConsumers(ctx, q)
-	if err != nil {
-		return nil, err
-	}
-
-	var checks errgroup.Group
-	checks.SetLimit(readerChecks)
-	for i, c := range consumers {
-		if c.Entry == nil || c.Name == q.Consumer {
-			continue
-		}
-		checks.Go(func() error {
-			isReader, err := o.broker.Catalog.IsReader(ctx, q.Topic, c.Described)
-			if isReader || err != nil {
-				consumers[i] = broker.TopicConsumer{Name: c.Name, Kind: broker.OtherConsumer, Described: c.Described}
-			}
-			return ctx.Err()
-		})
-	}
-	return consumers, checks.Wait()
 }
 
 // consumerPhrase returns a phrase such as "the queue orders".

@@ -14,7 +14,6 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
-	"sqsgate/gateway/api"
 	"sqsgate/gateway/broker"
 	"sqsgate/gateway/broker/forward"
 	"sqsgate/gateway/catalog"
@@ -81,7 +80,7 @@ func (o *Overview) invalidSources(q *broker.Queue, messages []operator.Message) 
 }
 
 // lifetimeOf returns the time from a message's SentTimestamp to its expiry, in milliseconds.
-func lifetimeOf(q *broker.Queue) int64 { return 1000 * api.QueueInt(q.Attributes, api.AttrRetention) }
+func lifetimeOf(q *broker.Queue) int64 { return q.Lifetime().Milliseconds() }
 
 // expiredUpTo returns the latest SentTimestamp of an expired message.
 func (o *Overview) expiredUpTo(q *broker.Queue) int64 {
@@ -199,8 +198,7 @@ func adminError(err error) error {
 		return errDiskFull
 	case errors.Is(err, consumer.ErrOverLimit):
 		return fmt.Errorf("%w: a partition has too many changed messages that consumers have not reached yet", admin.ErrConflict)
-	case errors.Is(err, catalog.ErrTaskActive), errors.Is(err, catalog.ErrTooManyTasks),
-		errors.Is(err, broker.ErrPeriodRequired), errors.As(err, new(*consumer.UnmovableError)):
+	case errors.Is(err, catalog.ErrTaskActive), errors.Is(err, catalog.ErrTooManyTasks), errors.As(err, new(*consumer.UnmovableError)):
 		return fmt.Errorf("%w: %w", admin.ErrConflict, err)
 	}
 	return fmt.Errorf("%w: %s", admin.ErrUnavailable, strings.ReplaceAll(err.Error(), "\n", "; "))

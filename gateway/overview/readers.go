@@ -12,6 +12,9 @@ import (
 	"sqsgate/gateway/catalog"
 )
 
+// readerChecks limits how many readers are described at a time.
+const readerChecks = 8
+
 // Readers implements admin.ReaderEditor.
 func (o *Overview) Readers(ctx context.Context, name, reader string) (*admin.ReaderList, error) {
 	readers, err := o.findReaders(ctx, name, reader)

@@ -63,15 +63,13 @@ func MarkQueue(consumer string) *Ydb_Topic.AlterConsumer {
 	return &Ydb_Topic.AlterConsumer{Name: consumer, SetReadFrom: &timestamppb.Timestamp{Seconds: queueReadFrom}}
 }
 
-// UnmarkQueue returns the change that undoes [MarkQueue].
-func UnmarkQueue(consumer string) *Ydb_Topic.AlterConsumer {
-	return &Ydb_Topic.AlterConsumer{Name: consumer, SetReadFrom: &timestamppb.Timestamp{Seconds: queueReadFrom - 1}}
-}
+// HasQueueMark reports whether c has the mark of [MarkQueue], which [ClearReadFrom] removes. c may be nil.
+func HasQueueMark(c *Ydb_Topic.Consumer) bool { return c.GetReadFrom().GetSeconds() == queueReadFrom }
 
 // IsQueueConsumer reports whether c has the name or a mark of a consumer of a queue or an SNS topic, which would lose the
 // messages that anyone else commits with c. c may be nil.
 func IsQueueConsumer(c *Ydb_Topic.Consumer) bool {
-	return IsQueueConsumerName(c.GetName()) || AddedByGateway(c) || c.GetReadFrom().GetSeconds() == queueReadFrom
+	return IsQueueConsumerName(c.GetName()) || AddedByGateway(c) || HasQueueMark(c)
 }
 
 // IsQueueConsumerName reports whether only queues and SNS topics have consumers of this name, which thus need no mark.

@@ -31,6 +31,9 @@ func keepExpired(q *Queue, attributes map[string]string, r *Record) {
 // DefaultRetention is the default MessageRetentionPeriod of SQS.
 const DefaultRetention = 4 * 24 * time.Hour
 
+// forever is longer than any message exists, and short enough to add to a time.
+const forever = 100 * 365 * 24 * time.Hour
+
 // RetentionOf returns the MessageRetentionPeriod that the attributes specify.
 func RetentionOf(attributes map[string]string) time.Duration {
 	seconds, err := strconv.ParseInt(attributes[api.AttrRetention], 10, 32)

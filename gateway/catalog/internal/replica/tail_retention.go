@@ -30,7 +30,7 @@ func (r retentions) Retention(topic, consumer string, incarnation uint64) (time.
 	for _, name := range names {
 		if e, ok := v.state.queues[name]; ok && e.Incarnation == incarnation && e.Consumer == consumer {
 			_, queue := snsentry.Split(name)
-			return RetentionOf(e.Attributes), e.SNS == nil || queue != "" // an SNS topic has no MessageRetentionPeriod
+			return e.Lifetime(), e.SNS == nil || queue != "" // an SNS topic has no MessageRetentionPeriod
 		}
 	}
 	return 0, false

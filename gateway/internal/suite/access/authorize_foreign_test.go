@@ -43,8 +43,9 @@ func TestSendNeedsRightsOnForeignConsumers(t *testing.T) {
 		send := teststack.SendParams("orders@billing")
 		s.WantAs("BILLING", "SendMessage", send, "400 QueueDoesNotExist")
 
-		s.CreateYDBTopic("/local/orders", 1, "shop", "billing")
-		s.WantAs("BILLING", "SendMessage", send, lacksPathRight) // before the queue is adopted
+		s.CreateYDBTopic("/local/orders", 1, "shop")
+		s.StoreQueue("orders@billing")
+		s.WantAs("BILLING", "SendMessage", send, lacksPathRight)
 		s.WantAs("CONSUMERS", "SendMessage", send, "200")
 		s.WantAs("PATH", "SendMessage", send, "200")
 		batch := object{"QueueUrl": "orders@billing", "Entries": []object{{"Id": "a", "MessageBody": "m"}}}
@@ -63,14 +64,15 @@ func TestSendNeedsRightsOnForeignConsumers(t *testing.T) {
 	})
 }
 
-func TestOnlyQueuesCountOnTheGatewaysTopic(t *testing.T) {
+func TestEveryConsumerCountsOnTheGatewaysTopic(t *testing.T) {
 	t.Parallel()
 	withOrderKeys(t, func(_ *testing.T, s *teststack.Stack) {
 		s.StoreQueue("orders@billing")
-		addOrdersConsumer(s, "shop")
 		s.WantAs("BILLING", "SendMessage", teststack.SendParams("orders@billing"), "200")
 
-		s.WantAs("ADMIN", "GetQueueUrl", object{"QueueName": "orders@shop"}, "200")
+		addOrdersConsumer(s, "shop")
+		testcheck.Elapse(10 * time.Second)
+		s.WantAs("CONSUMERS", "SendMessage", teststack.SendParams("orders@billing"), "200")
 		s.WantAs("BILLING", "SendMessage", teststack.SendParams("orders@billing"), lacksPathRight)
 	})
 }
@@ -79,7 +81,8 @@ func TestConsumerOfAnSNSTopicCountsAsThatTopic(t *testing.T) {
 	t.Parallel()
 	withOrderKeys(t, func(_ *testing.T, s *teststack.Stack) {
 		publish := []string{"TopicArn", teststack.TopicARNPrefix + "feed", "Message", "m"}
-		s.CreateYDBTopic("/local/orders", 1, "billing")
+		s.CreateYDBTopic("/local/orders", 1)
+		s.StoreQueue("orders@billing")
 		s.CreateSNSTopic("feed", teststack.Attributes{"YdbTopic": "orders"})
 		s.WantSNS(snsAs(s, "BILLING", "Publish", publish...), "200")
 		s.WantAs("BILLING", "SendMessage", teststack.SendParams("orders@billing"), "200")
@@ -119,7 +122,8 @@ func TestSendsWhileDescriptionsFail(t *testing.T) {
 			return topicd.Fault{}
 		})
 		send := teststack.SendParams("orders@billing")
-		s.CreateYDBTopic("/local/orders", 1, "shop", "billing")
+		s.CreateYDBTopic("/local/orders", 1, "shop")
+		s.StoreQueue("orders@billing")
 		s.WantAs("PATH", "SendMessage", send, "200")
 
 		failing.Store(true)

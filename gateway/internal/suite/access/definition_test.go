@@ -29,7 +29,6 @@ func TestDefinitionNamesOnlyTheConsumersThatTheKeyMayList(t *testing.T) {
 		s.WantAs(key, "GetQueueAttributes", object{"QueueUrl": queue, "AttributeNames": []string{"YdbDefinition"}}, "200 "+part)
 	}
 
-	want("ADMIN", "orders@found", `\"use\":\"looked_up\"`)
 	want("ADMIN", "orders@billing", `\"use\":\"used\",\"other_consumers\":{\"names\":[\"books\",\"found\",\"shop\"]}`)
 	want("TEAM", "orders@billing", `{\"names\":[\"books\"],\"hidden\":2}`)
 	want("MONITOR", "orders@billing", `{\"hidden\":3}`)

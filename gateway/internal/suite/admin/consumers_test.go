@@ -90,6 +90,7 @@ func TestTopicConsumersUnderAStorageLimit(t *testing.T) {
 	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
 		s.CreateYDBTopic("/local/orders", 1)
 		ordersWith(s, &Ydb_Topic.Consumer{Name: "analytics"}, &Ydb_Topic.Consumer{Name: "audit", AvailabilityPeriod: durationpb.New(97 * time.Hour)})
+		s.Call("SetQueueAttributes", teststack.SetAttributesParams("orders", object{"MessageRetentionPeriod": "345600"}))
 		s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", SetRetentionStorageMb: new(int64(50))})
 
 		s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/orders",

@@ -90,22 +90,6 @@ func TestConcurrentChangesOfATopicPolicyLoseNoStatement(t *testing.T) {
 	})
 }
 
-func TestNamedDefaultPeriodDoesNotReplaceAChosenOne(t *testing.T) {
-	t.Parallel()
-	atTwoGateways(t, func(_ *testing.T, a, b *teststack.FleetMember) {
-		a.CreateYDBTopic("/local/theirs", 1)
-		a.CreateQueue("theirs", nil)
-		testcheck.Sleep(time.Second)
-
-		// CreateQueue stores the period that it names only after it has found the journal empty.
-		defer a.Control.Intercept(pauseOnce("DescribeTopic", a.JournalPath("theirs"), func() {
-			b.Call("SetQueueAttributes", teststack.SetAttributesParams("theirs", object{"MessageRetentionPeriod": "1209600"}))
-		}))()
-		a.CreateQueue("theirs", object{"MessageRetentionPeriod": "345600"})
-		a.WantStoredAttribute("theirs", "MessageRetentionPeriod", "1209600")
-	})
-}
-
 // pauseOnce calls f before the first request of a method for a path.
 func pauseOnce(method, path string, f func()) func(topicd.Passing) topicd.Fault {
 	var seen atomic.Bool

@@ -3,19 +3,18 @@ package cluster_test
 import (
 	"context"
 	"net/http"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
-	"sqsgate/gateway"
 	"sqsgate/gateway/auth/sigv4"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/testing/teststack"
+	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
 
@@ -83,25 +82,26 @@ func TestAdministratorDeletesAQueueWhoseTopicIsNotFoundAtFirst(t *testing.T) {
 	})
 }
 
-func TestNoFailedCallTakesAnotherApplicationsConsumer(t *testing.T) {
+func TestNoFailedCallKeepsACreateQueueFromBeingUndone(t *testing.T) {
 	t.Parallel()
 	testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
 		teststack.RunWithExistingTopic(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
-			s.CreateYDBTopic(s.JournalPath("q@shop")+"-other", 1) // The directory of the journals exists.
 			s.Control.OnCommit(func(e topicd.CommitEvent) {
 				if e.Path == "/local/q" {
 					t.Errorf("the gateway has committed: %+v", e)
 				}
 			})
+			testcheck.Elapse(time.Second)
 
-			look := object{"QueueUrl": "q@shop", "AttributeNames": []string{"ApproximateNumberOfMessages", "YdbDefinition"}}
-			got := sendDuring(s, fault, s.Request("GetQueueAttributes", look))
-			if strings.Contains(string(got.Body), `\"use\":\"used\"`) {
-				t.Errorf("the definition lets an import receive from the queue: %s", got.Body)
+			sendDuring(s, fault, s.Request("CreateQueue", object{"QueueName": "q@shop"}))
+			s.QueueAttributes(s.CreateQueue("q@shop", nil))
+			testcheck.Elapse(2 * time.Minute)
+			if !ydb.IsQueueConsumer(ydb.ConsumerOf(s.DescribeYDBTopic("/local/q"), "shop")) {
+				t.Error("the queue's consumer has no mark")
 			}
 
-			testcheck.Elapse(10 * time.Second)
-			s.WantNeverLoaded("q@shop")
+			s.Call("DeleteQueue", object{"QueueUrl": "q@shop"})
+			s.WantConsumers("/local/q", "shop", teststack.DefaultConsumer)
 		})
 	})
 }
@@ -123,21 +123,6 @@ func TestNoFailedCallShortensThePeriodOfABacklog(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestNoFailedCallExpiresTheHistoryOfAFoundQueue(t *testing.T) {
-	t.Parallel()
-	d := teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": "1209600"})
-	starting := teststack.Options{Gateway: func(o *gateway.Options) { o.Declarations = d.Queues }}
-
-	testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
-		teststack.RunWithExistingTopic(t, starting, func(_ *testing.T, s *teststack.Stack) {
-			// The delete applies the declared period as a receive does, and is then rejected for its handle.
-			sendDuring(s, fault, s.Request("DeleteMessage", object{"QueueUrl": "q", "ReceiptHandle": "x"}))
-			testcheck.Elapse(5 * time.Second)
-			s.WantDrained("q", "old", "new")
-		})
-	})
 }
 
 // The second gateway continues from the checkpoint that the first one has saved during the fault.

@@ -10,14 +10,16 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"sqsgate/gateway/admin"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicclient"
+	"sqsgate/topicd"
 )
 
-const lookedUpLedger = libraryQueue + "@ledger"
+const claimedLedger = libraryQueue + "@ledger"
 
 func (l library) openLedger(opts topicclient.ReaderOptions) (*topicclient.Reader, error) {
 	opts.Driver = l.db
@@ -59,83 +61,130 @@ func (l library) sendInOrder(bodies ...string) {
 	}
 }
 
+func (l library) wantLedgerRefused(t *testing.T) {
+	t.Helper()
+	if _, err := l.openLedger(topicclient.ReaderOptions{}); !strings.Contains(fmt.Sprint(err), "a queue's own consumer") {
+		t.Fatalf("OpenReader returned %v, want a refusal of a queue's consumer", err)
+	}
+}
+
+func (l library) startLedgerAt(at time.Time) {
+	change := &Ydb_Topic.AlterConsumer{Name: "ledger", SetReadFrom: timestamppb.New(at)}
+	l.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: libraryTopic, AlterConsumers: []*Ydb_Topic.AlterConsumer{change}})
+}
+
+func createLedgerQueue() object {
+	return object{"QueueName": claimedLedger, "Attributes": object{"FifoQueue": "true"}}
+}
+
 func TestReaderIsRefusedOnceItsConsumerIsMadeAQueue(t *testing.T) {
 	t.Parallel()
 	for name, take := range map[string]func(library){
-		"by a receive":    func(l library) { l.Receive(lookedUpLedger, object{"VisibilityTimeout": 0}) },
-		"by its creation": func(l library) { l.CreateQueue(lookedUpLedger, object{"FifoQueue": "true"}) },
-		"by a period":     func(l library) { setOne(l.Stack, lookedUpLedger, "MessageRetentionPeriod", "3600") },
+		"created": func(l library) { l.Call("CreateQueue", createLedgerQueue()) },
+		"declared": func(l library) {
+			l.Declare(teststack.DeclaredQueue(claimedLedger, teststack.Attributes{"FifoQueue": "true"}))
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+				l.addLedgerInYDB()
 				l.sendInOrder("read")
-				l.wantLedger(t, topicclient.ReaderOptions{AddConsumer: true}, "read")
-				l.sendInOrder("deleted", "left")
-				take(l)
-				testcheck.Sleep(time.Second)
+				l.wantLedger(t, topicclient.ReaderOptions{}, "read")
+				l.sendInOrder("left")
 
-				if _, err := l.openLedger(topicclient.ReaderOptions{}); !strings.Contains(fmt.Sprint(err), "a queue's own consumer") {
-					t.Fatalf("OpenReader returned %v", err)
-				}
-				l.WantEdit(lookedUpLedger, "delete?contains=deleted", admin.EditResult{Matched: 1, Changed: 1})
-				l.WantDrained(lookedUpLedger, "left")
+				take(l)
+				l.wantLedgerRefused(t)
+				l.wantNoReader(t)
+				l.WantNeverLoaded(claimedLedger)
+				l.WantDrained(claimedLedger, "left")
 			})
 		})
 	}
 }
 
-func TestQueueWithAStartTimeIsMarkedOnceItHasPassedThatTime(t *testing.T) {
+func TestReadersConsumerCannotBecomeAQueue(t *testing.T) {
+	t.Parallel()
+	runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+		l.wantLedger(t, topicclient.ReaderOptions{AddConsumer: true})
+		l.sendInOrder("event")
+		l.WantError("CreateQueue", createLedgerQueue(), http.StatusBadRequest, "belongs to a topicclient reader")
+		l.WantError("ReceiveMessage", object{"QueueUrl": claimedLedger}, http.StatusBadRequest, "sqsgate readers")
+		l.wantLedger(t, topicclient.ReaderOptions{}, "event")
+	})
+}
+
+func TestStartTimeHidesMessagesAlthoughTheMarkReplacesIt(t *testing.T) {
+	t.Parallel()
+	for _, profile := range []topicd.Profile{topicd.Profile244, topicd.ProfileMain} {
+		for _, undo := range []bool{false, true} {
+			t.Run(fmt.Sprint(profile, "/undo=", undo), func(t *testing.T) {
+				runLibrary(t, teststack.Options{Profile: profile}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+					l.addLedgerInYDB()
+					l.sendInOrder("hidden in the root")
+					testcheck.Must(t, l.server.Control.Split(libraryTopic, 0))
+					l.sendInOrder("hidden in a child")
+					testcheck.Sleep(time.Minute)
+					l.startLedgerAt(time.Now())
+					l.sendInOrder("first")
+					for id := range int64(2) {
+						testcheck.Must(t, l.server.Control.Split(libraryTopic, 1+id))
+					}
+					l.sendInOrder("second")
+
+					l.Call("CreateQueue", createLedgerQueue())
+					l.wantLedgerRefused(t)
+					if undo {
+						l.Call("DeleteQueue", object{"QueueUrl": claimedLedger})
+						l.wantLedger(t, topicclient.ReaderOptions{}, "first", "second")
+					} else {
+						l.WantVisible(claimedLedger, 2)
+						l.WantDrained(claimedLedger, "first", "second")
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestCreateQueueWaitsForNoFutureStartTime(t *testing.T) {
+	t.Parallel()
+	runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+		l.addLedgerInYDB()
+		l.startLedgerAt(time.Now().Add(time.Minute))
+		l.WantError("CreateQueue", createLedgerQueue(), http.StatusBadRequest, "lies in the future")
+		l.sendInOrder("hidden")
+
+		testcheck.Sleep(2 * time.Minute)
+		l.sendInOrder("first")
+		l.Call("CreateQueue", createLedgerQueue())
+		l.wantLedgerRefused(t)
+		l.WantDrained(claimedLedger, "first")
+	})
+}
+
+// A tool such as Terraform can replace a queue's mark.
+func TestQueueIsMarkedAgainAfterANewStartTime(t *testing.T) {
 	t.Parallel()
 	runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
-		l.sendInOrder("hidden")
-		testcheck.Sleep(time.Minute)
-		l.wantLedger(t, topicclient.ReaderOptions{AddConsumer: true, StartAt: time.Now()})
-		l.sendInOrder("first")
-		l.CreateQueue(lookedUpLedger, object{"FifoQueue": "true"})
-		testcheck.Sleep(5 * time.Minute)
-		l.wantNoReader(t) // The consumer cannot have a mark yet.
-		l.WantDrained(lookedUpLedger, "first")
+		l.addLedgerInYDB()
+		l.Call("CreateQueue", createLedgerQueue())
 
-		l.sendInOrder("backlog")
-		testcheck.Sleep(2 * time.Minute)
-		if _, err := l.openLedger(topicclient.ReaderOptions{}); !strings.Contains(fmt.Sprint(err), "a queue's own consumer") {
-			t.Fatalf("OpenReader returned %v", err)
-		}
-		l.WantDrained(lookedUpLedger, "backlog")
+		l.startLedgerAt(time.Now().Add(20 * time.Minute))
+		testcheck.Sleep(18 * time.Minute)
+		l.sendInOrder("hidden")
+		testcheck.Sleep(5 * time.Minute)
+		l.sendInOrder("first")
+		l.wantLedgerRefused(t)
+		l.WantDrained(claimedLedger, "first")
 	})
 }
 
 // wantNoReader checks that an operator cannot drop the consumer "ledger".
 func (l library) wantNoReader(t *testing.T) {
 	t.Helper()
-	w := l.AdminDo(admin.Options{}, http.MethodPost, lookedUpLedger+"/readers/drop?reader=ledger")
+	w := l.AdminDo(admin.Options{}, http.MethodPost, claimedLedger+"/readers/drop?reader=ledger")
 	if w.Code == http.StatusOK {
 		t.Fatalf("the consumer was dropped: %s", w.Body)
-	}
-}
-
-func TestDeclarationClaimsAConsumer(t *testing.T) {
-	t.Parallel()
-	for _, lookedUp := range []bool{true, false} {
-		t.Run(fmt.Sprint("looked up=", lookedUp), func(t *testing.T) {
-			runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
-				l.addLedgerInYDB()
-				l.sendInOrder("deleted", "left")
-				if lookedUp {
-					l.Call("GetQueueUrl", object{"QueueName": lookedUpLedger})
-				}
-				l.Declare(teststack.DeclaredQueue(lookedUpLedger, teststack.Attributes{"FifoQueue": "true"}))
-				testcheck.Sleep(time.Second)
-				l.WantNeverLoaded(lookedUpLedger)
-
-				l.wantNoReader(t)
-				if _, err := l.openLedger(topicclient.ReaderOptions{}); !strings.Contains(fmt.Sprint(err), "a queue's own consumer") {
-					t.Fatalf("OpenReader returned %v, want a refusal of a queue's consumer", err)
-				}
-				l.WantEdit(lookedUpLedger, "delete?contains=deleted", admin.EditResult{Matched: 1, Changed: 1})
-				l.WantDrained(lookedUpLedger, "left")
-			})
-		})
 	}
 }
 
@@ -144,11 +193,11 @@ func TestQueueThatWasCreatedOnAConsumerIsNoReaderUntilItIsDeleted(t *testing.T) 
 	runLibrary(t, teststack.Options{}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
 		l.addLedgerInYDB()
 		l.sendInOrder("sent")
-		l.CreateQueue(lookedUpLedger, object{"FifoQueue": "true"})
+		l.CreateQueue(claimedLedger, object{"FifoQueue": "true"})
 		l.Call("DeleteQueue", object{"QueueUrl": libraryQueue})
 		l.wantNoReader(t)
 
-		l.Call("DeleteQueue", object{"QueueUrl": lookedUpLedger})
+		l.Call("DeleteQueue", object{"QueueUrl": claimedLedger})
 		l.wantLedger(t, topicclient.ReaderOptions{}, "sent")
 		l.AdminCall(http.MethodPost, libraryQueue+"/readers/drop?reader=ledger", new(admin.ReaderResult))
 	})

@@ -2,9 +2,7 @@ package mixed_test
 
 import (
 	"errors"
-	"net/http"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,13 +12,11 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
 
-	"sqsgate/gateway/admin"
 	"sqsgate/gateway/api"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/testing/testsize"
 	"sqsgate/internal/testing/teststack"
-	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
 
@@ -58,31 +54,6 @@ func TestExistingTopicKeepsItsMessagesForDays(t *testing.T) {
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("received %v, want %v", got, want)
-		}
-	})
-}
-
-func TestNamedConsumerIsReportedUntilAReceiveRepairsIt(t *testing.T) {
-	t.Parallel()
-	const warning = "MessageRetentionPeriod is 345600 s, but the topic keeps unread messages for only 86400 s"
-	log := new(testcheck.Log)
-	teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
-		s.CreateYDBTopic("/local/orders", 1, "billing")
-		s.QueueAttributes(s.QueueURL("orders@billing"))
-		testcheck.Elapse(time.Minute)
-
-		var q admin.Queue
-		s.AdminCall(http.MethodGet, "orders@billing", &q)
-		if len(q.Warnings) != 1 || !strings.Contains(q.Warnings[0], warning) {
-			t.Errorf("the warnings are %q", q.Warnings)
-		}
-		if n := len(log.Lines(warning)); n != 1 {
-			t.Errorf("the log has %d warnings, want 1", n)
-		}
-
-		s.Receive(s.QueueURL("orders@billing"), nil)
-		if kept := ydb.KeptFor(s.DescribeYDBTopic("/local/orders"), "billing"); kept != 97*time.Hour {
-			t.Errorf("unread messages are kept for %v after a receive", kept)
 		}
 	})
 }

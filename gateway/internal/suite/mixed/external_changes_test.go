@@ -152,7 +152,7 @@ func TestSharedConsumerIsRejected(t *testing.T) {
 		if got := s.QueueNames(); len(got) != 0 {
 			t.Errorf("queues %q", got)
 		}
-		s.Call("SendMessage", object{"QueueUrl": s.QueueURL("orders@other"), "MessageBody": "x"})
+		s.Call("SendMessage", object{"QueueUrl": s.CreateQueue("orders@other", nil), "MessageBody": "x"})
 		if got := s.Drain(s.QueueURL("orders@other")); !slices.Equal(got, []string{"x"}) {
 			t.Errorf("received %q with the streaming consumer", got)
 		}
@@ -163,7 +163,7 @@ func TestSharedConsumerIsRejected(t *testing.T) {
 func TestConsumersOfOneTopic(t *testing.T) {
 	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		s.CreateYDBTopic("/local/orders", 2, teststack.DefaultConsumer, "b", "c")
-		q, b, c := s.QueueURL("orders"), s.QueueURL("orders@b"), s.QueueURL("orders@c")
+		q, b, c := s.QueueURL("orders"), s.CreateQueue("orders@b", nil), s.CreateQueue("orders@c", nil)
 		for i := range 6 {
 			s.Call("SendMessage", object{"QueueUrl": b, "MessageBody": fmt.Sprint(i)})
 		}

@@ -91,9 +91,8 @@ func TestQueuesAreNotReaders(t *testing.T) {
 	t.Parallel()
 	runSplitQueue(t, "", func(t *testing.T, l *splitQueue) {
 		l.a.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: ledgerTopic, AddConsumers: []*Ydb_Topic.Consumer{{Name: "adopted"}}})
-		l.a.Receive(ledgerQueue+"@adopted", nil)
+		l.a.CreateQueue(ledgerQueue+"@adopted", object{"FifoQueue": "true"})
 		l.a.CreateQueue(ledgerQueue+"@created", object{"FifoQueue": "true"})
-		l.a.Call("GetQueueUrl", object{"QueueName": ledgerQueue + "@ledger"}) // This does not make a queue of it.
 
 		for _, change := range readerChanges {
 			for _, consumer := range []string{"ydb-sqs-consumer", "adopted", "created"} {
@@ -105,9 +104,6 @@ func TestQueuesAreNotReaders(t *testing.T) {
 
 		l.apply("drop?reader=ledger")
 		l.a.WantConsumers(ledgerTopic, "adopted", "created", "ydb-sqs-consumer")
-		if names := l.b.QueueNames(); slices.Contains(names, ledgerQueue+"@ledger") {
-			t.Errorf("the dropped reader is still among the queues %q", names)
-		}
 	})
 }
 
@@ -196,7 +192,8 @@ func TestDropKeepsATopicThatIsForeignOrHasAQueue(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
 		s.CreateYDBTopic("/local/foreign", 1, "ledger")
-		s.Call("GetQueueUrl", object{"QueueName": "foreign@ledger"})
+		s.CreateQueue("foreign", nil)
+		s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/foreign", DropConsumers: []string{"ydb-sqs-consumer"}})
 
 		// The queue's consumer is missing, and may come back.
 		s.CreateQueue("own", nil)
@@ -204,7 +201,7 @@ func TestDropKeepsATopicThatIsForeignOrHasAQueue(t *testing.T) {
 			Path: "/local/own", AddConsumers: []*Ydb_Topic.Consumer{{Name: "ledger"}}, DropConsumers: []string{"ydb-sqs-consumer"},
 		})
 
-		for queue, topic := range map[string]string{"foreign@ledger": "/local/foreign", "own": "/local/own"} {
+		for queue, topic := range map[string]string{"foreign": "/local/foreign", "own": "/local/own"} {
 			var result admin.ReaderResult
 			s.AdminCall(http.MethodPost, queue+"/readers/drop?reader=ledger", &result)
 			if described := s.DescribeYDBTopic(topic); described == nil || len(described.GetConsumers()) > 0 || result.DroppedTopic != "" {

@@ -34,12 +34,12 @@ func TestAnyTopicCanBeReadInOrder(t *testing.T) {
 func TestConsumerWithTheFIFOSuffixIsReadInOrderWhoeverAddsIt(t *testing.T) {
 	p := teststack.Options{Catalog: func(o *catalog.Options) { o.AutoCreateConsumer = true }}
 	teststack.Run(t, p, func(_ *testing.T, s *teststack.Stack) {
-		s.CreateYDBTopic("/local/jobs", 1, "found.fifo", "named.fifo")
+		s.CreateYDBTopic("/local/jobs", 1, "named.fifo")
 		s.WriteRecords("/local/jobs", 0, "first", teststack.TextRecord("created"))
 		s.WriteRecords("/local/jobs", 0, "restarted", teststack.TextRecord("paid"))
 		s.CreateQueue("jobs@named.fifo", object{"FifoQueue": "true"})
 
-		for _, name := range []string{"jobs@found.fifo", "jobs@named.fifo", "jobs@automatic.fifo"} {
+		for _, name := range []string{"jobs@named.fifo", "jobs@automatic.fifo"} {
 			wantInOrder(s, s.QueueURL(name), "created", "paid")
 			wantDefaultGroup(s, s.QueueURL(name), "single")
 		}

@@ -147,30 +147,12 @@ func TestReportedRetentionFollowsTheTopic(t *testing.T) {
 	})
 }
 
-func TestCreateQueueAcceptsThePeriodThatItsOwnRepairEnds(t *testing.T) {
-	t.Parallel()
-	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
-		s.CreateYDBTopic("/local/q", 1, "billing")
-		if got := reportedPeriod(s, "q@billing"); got != oneDay {
-			t.Errorf("the queue reports %v, want %s", got, oneDay)
-		}
-
-		s.CreateQueue("q@billing", object{period: oneDay})
-		wantReported(t, s, "q@billing", defaultPeriod)
-
-		s.CreateQueue("own", nil)
-		for queue, other := range map[string]string{"q@billing": "3600", "own": oneDay} {
-			s.WantError("CreateQueue", object{"QueueName": queue, "Attributes": object{period: other}}, http.StatusBadRequest, "different value")
-		}
-	})
-}
-
 // One day is both a common choice and YDB's default.
 func TestChosenPeriodThatEqualsTheTopicsIsStored(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
 		s.CreateYDBTopic("/local/orders", 1, "billing")
-		setOne(s, "orders@billing", period, oneDay)
+		s.CreateQueue("orders@billing", object{period: oneDay})
 		s.Receive("orders@billing", nil)
 		testcheck.Elapse(2 * time.Minute)
 		wantReported(t, s, "orders@billing", oneDay)

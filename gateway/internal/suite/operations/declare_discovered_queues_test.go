@@ -1,7 +1,6 @@
 package operations_test
 
 import (
-	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway"
-	"sqsgate/gateway/declare"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
 	"sqsgate/topicd"
@@ -20,7 +18,7 @@ func TestFoundQueueKeepsItsHistoryUntilItsFirstPeriod(t *testing.T) {
 	t.Parallel()
 	teststack.RunWithExistingTopic(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		for _, name := range []string{"q", "q@shop"} {
-			u := s.QueueURL(name)
+			u := s.CreateQueue(name, nil)
 			s.Call("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"VisibilityTimeout": "60"}})
 			if got := s.QueueAttributes(u)["ApproximateNumberOfMessages"]; got != "2" {
 				t.Errorf("%s counts %v messages before it has a period, want 2", name, got)
@@ -49,7 +47,7 @@ func TestFoundQueueGetsALongerDeclaredPeriod(t *testing.T) {
 	})
 }
 
-func TestFoundQueueGetsItsDeclaredPeriodBeforeAnEarlyReceive(t *testing.T) {
+func TestReceiveBeforeTheDeclaredPeriodExpiresNothing(t *testing.T) {
 	t.Parallel()
 	d := teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": fortnight})
 	starting := teststack.Options{Gateway: func(o *gateway.Options) { o.Declarations = d.Queues }}
@@ -75,40 +73,15 @@ func TestFoundQueueChangesItsTopicOnlyAsDeclared(t *testing.T) {
 	}
 }
 
-func TestLongerFirstPeriodFailsUntilTheJournalCanBeDescribed(t *testing.T) {
+func TestOnlyAShortFirstPeriodWaitsForTheJournal(t *testing.T) {
 	t.Parallel()
-	for _, status := range []Ydb.StatusIds_StatusCode{Ydb.StatusIds_UNAUTHORIZED, Ydb.StatusIds_SCHEME_ERROR} {
-		teststack.RunWithExistingTopic(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
-			receiveByDefaultPeriod(s)
-			restore := s.RejectJournal("q", status)
-
-			d := teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": fortnight})
-			err := s.TryDeclare(d)
-			if _, final := errors.AsType[*declare.QueueError](err); err == nil || final {
-				t.Errorf("after %s, got %v, want an error that the start retries", status, err)
-			}
-
-			restore()
-			s.Declare(d)
-			if s.CatalogEntry("q").ExpiredBefore.IsZero() {
-				t.Errorf("after %s, the raise restores expired messages", status)
-			}
-		})
-	}
-}
-
-func TestOtherFirstPeriodsKeepTheDefaultIfTheJournalCannotBeDescribed(t *testing.T) {
-	t.Parallel()
-	for _, period := range []string{"60", "345600"} {
-		teststack.RunWithExistingTopic(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
-			s.Call("GetQueueUrl", object{"QueueName": "q"})
+	for period, want := range map[string]string{"60": "", "345600": "345600", fortnight: fortnight} {
+		teststack.RunWithExistingTopic(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
 			s.RejectJournal("q", Ydb.StatusIds_UNAUTHORIZED)
 			testcheck.Elapse(2 * time.Minute)
 
 			s.Declare(teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": period}))
-			if got := s.CatalogEntry("q").Attributes["MessageRetentionPeriod"]; got != "345600" {
-				t.Errorf("with a declared period of %s s, the stored one is %q, want 345600", period, got)
-			}
+			s.WantStoredAttribute("q", "MessageRetentionPeriod", want)
 		})
 	}
 }
@@ -121,6 +94,7 @@ func TestFoundQueueIsCountedThroughAnyGateway(t *testing.T) {
 		first := f.All[0]
 		first.CreateQueue("q", nil)
 		first.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", AddConsumers: []*Ydb_Topic.Consumer{{Name: "shop"}}})
+		first.CreateQueue("q@shop", nil)
 
 		for i, m := range f.All {
 			m.Send(m.QueueURL("q"), "m")
@@ -140,7 +114,7 @@ func TestFoundQueueKeepsTheGuardIfItIsATarget(t *testing.T) {
 			testcheck.Elapse(2 * time.Minute)
 
 			s.Declare(teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": "60"}))
-			s.WantDrained("q", "new")
+			s.WantDrained("q", "old", "new")
 		})
 	}
 }

@@ -2,13 +2,12 @@ package operations_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/gateway"
 	"sqsgate/internal/testing/testcheck"
@@ -56,35 +55,6 @@ func TestBacklogOfANeighborsSourceKeepsThePeriod(t *testing.T) {
 	})
 }
 
-func TestEarlyReceiveDoesNotShortenThePeriodOfAQueueThatMayBeInUse(t *testing.T) {
-	t.Parallel()
-	d := teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": "60"})
-	starting := teststack.Options{Gateway: func(o *gateway.Options) { o.Declarations = d.Queues }}
-
-	for name, use := range map[string]func(s *teststack.Stack){
-		"target of a redrive policy": func(s *teststack.Stack) {
-			s.Declare(teststack.DeclaredQueue("jobs", teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("q", 1)}))
-		},
-		"target of a subscription": func(s *teststack.Stack) { s.Declare(teststack.DeclaredSubscription("t", nil)) },
-		"journal in doubt": func(s *teststack.Stack) {
-			restore := s.RejectJournal("q", Ydb.StatusIds_UNAUTHORIZED)
-			defer restore()
-
-			// The receive decides on the declared period, whether or not it can then open the queue.
-			_, err := s.Do(s.T.Context(), s.Request("ReceiveMessage", object{"QueueUrl": "q", "VisibilityTimeout": 0}))
-			testcheck.Must(s.T, err)
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			teststack.RunWithExistingTopic(t, starting, func(_ *testing.T, s *teststack.Stack) {
-				testcheck.Elapse(2 * time.Minute)
-				use(s)
-				s.WantDrained("q", "new")
-			})
-		})
-	}
-}
-
 func TestEarlyReceiveGetsThePeriodDeclaredUnderAnotherName(t *testing.T) {
 	t.Parallel()
 	d := teststack.DeclaredQueue("q@"+teststack.DefaultConsumer, teststack.Attributes{"MessageRetentionPeriod": fortnight})
@@ -97,7 +67,7 @@ func TestEarlyReceiveGetsThePeriodDeclaredUnderAnotherName(t *testing.T) {
 func TestFoundQueueKeepsTheGuardOnceItIsUsed(t *testing.T) {
 	t.Parallel()
 	for name, use := range map[string]func(s *teststack.Stack){
-		"received from": receiveByDefaultPeriod,
+		"received from": func(s *teststack.Stack) { s.Receive("q", object{"VisibilityTimeout": 1}) },
 		"given a period": func(s *teststack.Stack) {
 			s.Call("SetQueueAttributes", object{"QueueUrl": "q", "Attributes": object{"MessageRetentionPeriod": "3600"}})
 		},
@@ -108,14 +78,16 @@ func TestFoundQueueKeepsTheGuardOnceItIsUsed(t *testing.T) {
 				testcheck.Elapse(2 * time.Minute)
 
 				s.Declare(teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": "60"}))
-				s.WantDrained("q", "new")
+				if got := s.Drain("q"); !slices.Contains(got, "new") {
+					t.Errorf("the queue delivers %q, want the message that the declared period would expire", got)
+				}
 			})
 		})
 	}
 }
 
 // The releases without flat journals kept the journal elsewhere, so its absence does not show that a queue is unused.
-func TestQueueOfAnEarlyReleaseIsNeverOnlyFound(t *testing.T) {
+func TestQueueOfAnEarlyReleaseIsNeverUntouched(t *testing.T) {
 	t.Parallel()
 	teststack.RunWithExistingTopic(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		q, err := s.Catalog.Get(t.Context(), "q")
@@ -123,8 +95,8 @@ func TestQueueOfAnEarlyReleaseIsNeverOnlyFound(t *testing.T) {
 
 		for _, flat := range []bool{true, false} {
 			q.FlatJournal = flat
-			if got, err := s.Catalog.CheckOnlyFound(t.Context(), &q); got != flat || err != nil {
-				t.Errorf("with FlatJournal %t, got %t, %v", flat, got, err)
+			if got := s.Catalog.IsUntouched(t.Context(), &q); got != flat {
+				t.Errorf("with FlatJournal %t, got %t", flat, got)
 			}
 		}
 	})

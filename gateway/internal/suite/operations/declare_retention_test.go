@@ -180,7 +180,7 @@ func TestKeptDefaultPeriodReachesAnExistingTopic(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, teststack.Options{Log: new(testcheck.Log), Profile: topicd.Profile251}, func(t *testing.T, s *teststack.Stack) {
 		s.CreateYDBTopic("/local/q", 1, "c")
-		s.Receive(s.QueueURL("q@c"), nil) // The queue is now in use.
+		s.Receive(s.CreateQueue("q@c", nil), nil) // The queue is now in use.
 		s.Send(s.QueueURL("q@c"), "old")
 		testcheck.Elapse(2 * time.Minute)
 

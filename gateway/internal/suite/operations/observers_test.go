@@ -41,9 +41,9 @@ const (
 // The console's page for replays is a search of the deleted messages.
 var searchRoutes = regexp.MustCompile(`/(messages|blocked-groups|replay|redrive-warnings|readers/(peek|seek|skip))\b`)
 
-// observedQueue is a queue whose worker keeps up with a Topic API writer. Its topic also has the readers "ledger" and
-// "audit", of which the second has been looked up as a queue, and the queue "billing", which has no workers. All three are
-// far behind.
+// observedQueue is a queue whose worker keeps up with a Topic API writer. Its topic also has the reader "ledger", the
+// queue "audit", which was made of an existing consumer, and the queue "billing". Neither queue has workers, and all three
+// are far behind.
 type observedQueue struct {
 	*teststack.Stack
 
@@ -63,7 +63,7 @@ func startObservedQueue(t *testing.T, s *teststack.Stack, speed int) *observedQu
 	for i := range observedMessages {
 		s.WriteRecords("/local/orders", 0, fmt.Sprint("backlog-", i), teststack.NumberedRecords(i, i+1, observedBytes)...)
 	}
-	s.Call("GetQueueUrl", object{"QueueName": "orders@audit"})
+	s.CreateQueue("orders@audit", nil)
 	s.Call("PurgeQueue", object{"QueueUrl": "orders"})
 	testcheck.Elapse(time.Minute)
 	t.Cleanup(s.Control.Intercept(q.noteRead))

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/console"
@@ -69,27 +67,6 @@ func TestClockThatIsBrieflyBehindExpiresNothingOfABackup(t *testing.T) {
 		clock.Set(0)
 		testcheck.Sleep(restorePeriod / 2)
 		r.WantDrained("q", "a")
-	})
-}
-
-func TestFirstReceiveCountsFromTheRestore(t *testing.T) {
-	const day = 24 * time.Hour
-	runRestorableWithClock(t, func(_ *testing.T, r *restorable, clock *testfault.Clock) {
-		write := func(name string, age time.Duration) {
-			path := "/local/" + name
-			clock.Set(-age)
-			r.CreateYDBTopic(path, 1, teststack.DefaultConsumer)
-			r.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: path, SetRetentionPeriod: durationpb.New(14 * day)})
-			r.WriteRecords(path, 0, "p", teststack.TextRecord("m"))
-		}
-		write("old", 11*day)
-		write("young", 6*day)
-		backup := r.backUp()
-		clock.Set(0)
-		r.restore(backup, time.Second)
-
-		r.WantDrained("young", "m")
-		r.WantError("ReceiveMessage", object{"QueueUrl": "old"}, http.StatusBadRequest, "would expire them")
 	})
 }
 

@@ -4,8 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
-
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
 )
@@ -35,9 +33,8 @@ func TestTopicRetentionStaysForABacklogWithoutAChosenPeriod(t *testing.T) {
 			s.CreateQueue("q", nil)
 			s.CreateSNSTopic("news", teststack.Attributes{"YdbTopic": "q", topicPeriod: "3600"})
 		},
-		"unknown backlog": func(s *teststack.Stack) {
-			s.CreateQueue("q", nil)
-			defer s.RejectJournal("q", Ydb.StatusIds_UNAUTHORIZED)()
+		"loaded": func(s *teststack.Stack) {
+			s.Receive(s.CreateQueue("q", nil), object{"VisibilityTimeout": 0})
 			setOne(s, "q", topicPeriod, "3600")
 		},
 	} {
@@ -48,7 +45,6 @@ func TestTopicRetentionStaysForABacklogWithoutAChosenPeriod(t *testing.T) {
 				shorten(s)
 				testcheck.Elapse(5 * time.Minute)
 				wantTopicPeriod(s, 14*day)
-				wantPeriodRequired(s, "q")
 
 				setOne(s, "q", period, longestPeriod)
 				setOne(s, "q", topicPeriod, "3600")
@@ -60,18 +56,12 @@ func TestTopicRetentionStaysForABacklogWithoutAChosenPeriod(t *testing.T) {
 	}
 }
 
-func TestTopicRetentionFallsWithoutOldMessages(t *testing.T) {
+// The consumer's availability period keeps every message that the topic's period has kept.
+func TestShortTopicRetentionFallsWithoutAChosenPeriod(t *testing.T) {
 	t.Parallel()
-	runInThePast(t, func(t *testing.T, app *pastApplication) {
-		app.createTopic("q")
-		app.clock.Set(-3 * day)
-		app.WriteRecords("/local/q", 0, "app", teststack.TextRecord("recent"))
-		app.clock.Set(0)
-
-		s := app.startGateway(t)
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/q", 1)
 		setOne(s, s.CreateQueue("q", nil), topicPeriod, "3600")
 		wantTopicPeriod(s, time.Hour)
-		testcheck.Elapse(time.Minute)
-		s.WantDrained("q", "recent")
 	})
 }

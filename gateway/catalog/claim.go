@@ -1,0 +1,135 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog/internal/replica"
+	"sqsgate/internal/ydb"
+)
+
+// A non-default consumer that already exists may be another application's. It becomes a queue only if CreateQueue or a
+// declaration claims it. Such a queue has no journal until it is loaded, and until then its deletion leaves the consumer.
+
+var (
+	// ErrOnlyConsumer is the ErrNotFound of a name whose topic and consumer exist.
+	ErrOnlyConsumer = fmt.Errorf("%w: %w", ErrNotFound, api.Errorf(api.QueueDoesNotExist,
+		"The specified queue does not exist, but its topic has a consumer of this name. To make a queue of that consumer, "+
+			"call CreateQueue or declare the queue. If another application reads with it, use 'sqsgate readers' instead."))
+
+	errReadersConsumer = api.Errorf(api.InvalidParameterValue,
+		"The consumer belongs to a topicclient reader, which would lose its messages to the queue. "+
+			"Choose another consumer, or first remove this one with 'sqsgate readers drop'.")
+)
+
+// createOnConsumer creates a queue whose non-default consumer is already on the topic t. The create record r also binds
+// the queue, because the rollback of an unbound one would drop the consumer.
+func (c *creator) createOnConsumer(ctx context.Context, want *wantedQueue, r replica.Record, t *Ydb_Topic.DescribeTopicResult) (e replica.Entry, err error) {
+	switch consumer := ydb.ConsumerOf(t, want.consumer); {
+	case ydb.Shared(consumer):
+		return e, &SharedConsumerError{Topic: want.topic, Consumer: want.consumer}
+	case ydb.AddedByReader(consumer):
+		return e, errReadersConsumer
+	}
+
+	r.Bound = true
+	r.TopicCreated = ydb.TopicID(t.GetSelf())
+	if r.Changefeed, err = c.server.IsChangefeed(ctx, want.topic); err != nil {
+		return e, err
+	}
+	if e, err = c.claimName(ctx, want, r, t); err != nil {
+		return e, err
+	}
+
+	err = c.confirmFound(ctx, &e, t)
+	if err == nil {
+		err = c.claim(ctx, &e, t)
+	}
+	if errors.Is(err, ErrNotFound) {
+		return e, errTryAgain
+	}
+	if err == nil {
+		c.lowerToAsked(ctx, &e)
+	}
+	return e, err
+}
+
+// prepareConsumer makes the existing topic t and its consumer fit the queue that the record r is about to create.
+func (c *creator) prepareConsumer(ctx context.Context, want *wantedQueue, r *replica.Record, t *Ydb_Topic.DescribeTopicResult) (err error) {
+	e := replica.Entry{
+		Name: r.Name, Topic: want.topic, Consumer: want.consumer, TopicCreated: r.TopicCreated, Incarnation: r.Incarnation,
+		FIFO: r.FIFO, FlatJournal: true, IDSalt: r.IDSalt, Changefeed: r.Changefeed, Attributes: r.Set,
+	}
+
+	// The queue's mark must not have to wait for the consumer's start time.
+	if consumer := ydb.ConsumerOf(t, e.Consumer); !ydb.IsQueueConsumer(consumer) && !ydb.ReadFrom(consumer).IsZero() {
+		err = c.watch.commitHidden(ctx, &e.Queue)
+	}
+	if errors.Is(err, errFutureStart) || errors.Is(err, ErrConnected) {
+		return api.Errorf(api.InvalidParameterValue, "The consumer cannot become a queue yet: %v.", err)
+	}
+
+	if err == nil {
+		err = c.applySettings(ctx, t, &e, want.settings)
+	}
+	if own := needOf(&e, want.settings); err == nil && (own.binding || own.all > 0) {
+		err = c.retainer.raiseRetention(ctx, &e, own, e.Consumer)
+	}
+	if rejected(err) && !errors.Is(err, ErrRejected) {
+		return rejection(err)
+	}
+	return err
+}
+
+// claim records that the non-default consumer of e on the topic t is the queue's, and marks it. It returns ErrNotFound if
+// the queue has left the catalog.
+func (c *creator) claim(ctx context.Context, e *replica.Entry, t *Ydb_Topic.DescribeTopicResult) error {
+	if !e.Claimed && e.Consumer != c.names.Consumer {
+		o, err := c.log.Append(ctx, replica.Record{Op: replica.OpSet, Name: e.Name, Incarnation: e.Incarnation, Claimed: true})
+		if err != nil {
+			return err
+		}
+		if o.Verdict != replica.Applied {
+			return ErrNotFound
+		}
+		*e = o.Entry
+		c.watch.makeDue(&e.Queue)
+	}
+
+	c.watch.markConsumer(ctx, e, t)
+	return nil
+}
+
+// Claim completes a CreateQueue or a declaration that has found the existing queue q. An earlier attempt may have been
+// interrupted, and an earlier release may have listed the consumer without any.
+func (c *Catalog) Claim(ctx context.Context, q *Queue) error {
+	if ydb.IsQueueConsumerName(q.Consumer) {
+		return nil
+	}
+	t, err := c.server.Describe(ctx, q.Topic)
+	consumer := ydb.ConsumerOf(t, q.Consumer)
+	if err != nil || consumer == nil || ydb.AddedByGateway(consumer) {
+		return err
+	}
+
+	e, found := c.log.Entry(q.Name)
+	switch {
+	case !found:
+		err = ErrNotFound
+	case c.IsReader(q.Topic, consumer) && c.IsUntouched(ctx, q):
+		return errReadersConsumer
+	default:
+		err = c.creator.claim(ctx, &e, t)
+	}
+	if errors.Is(err, ErrNotFound) { // The next attempt creates the queue.
+		return unavailable(fmt.Errorf("queue %s was removed while its consumer was being claimed", q.Name))
+	}
+	if err == nil {
+		c.watch.keepUnread(ctx, &e, keepCheckWait)
+	}
+	return err
+}
