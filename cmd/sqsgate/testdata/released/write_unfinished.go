@@ -33,6 +33,10 @@ var unfinished = map[string]func(*writer){
 	"unfinished-cut.zip":     (*writer).writeCut,
 	"unfinished-moves.zip":   (*writer).writeMoves,
 	"unfinished-purge.zip":   (*writer).writePurge,
+
+	"consumers-0.20.zip": (*writer).writeConsumers, // See write_consumers.go.
+	"consumers-0.21.zip": (*writer).writeConsumers,
+	"consumers-0.22.zip": (*writer).writeConsumers,
 }
 
 const (

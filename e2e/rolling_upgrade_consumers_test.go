@@ -1,0 +1,167 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	sdk "github.com/ydb-platform/ydb-go-sdk/v3"
+	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
+	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
+
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/topicclient"
+)
+
+// TestRollingUpgradeBesideConsumers replaces three gateways of the latest release one at a time. Before each replacement,
+// one of them puts new consumers of another application's topic into each state, and a replaced one claims some more.
+func TestRollingUpgradeBesideConsumers(t *testing.T) {
+	if cluster() != "" {
+		t.Skip("the test needs a topic server of its own")
+	}
+	released := releasedBinary(t, latestRelease)
+	t.Parallel()
+	d := newGatewaysOf(t, released, 3)
+	feed := newUpgradedFeed(t, d)
+
+	for i := range 3 {
+		old := d.member(2)
+		feed.leaveStates(old, i)
+		if i > 0 {
+			feed.claim(d.member(0), old, i)
+		}
+		d.replaceMember(t, i, binary)
+	}
+
+	// The last gateway has checked all entries at its startup.
+	a := d.Actions(t, jsonProtocol)
+	var listed []string
+	testcheck.Eventually(t, time.Minute, "the removal of the entries that only a lookup has made", func() bool {
+		listed = nil
+		for _, url := range succeed(whileUnavailable(t.Context(), a.ListQueues, &sqs.ListQueuesInput{QueueNamePrefix: new("feed@")}))(t).QueueUrls {
+			_, consumer, _ := strings.Cut(url, "@")
+			listed = append(listed, consumer)
+		}
+		return !slices.ContainsFunc(listed, func(consumer string) bool { return feed.queues[consumer] == nil })
+	})
+	wantEqual(t, "the number of queues", len(listed), len(feed.queues))
+
+	for consumer, want := range feed.queues {
+		testcheck.Eventually(t, time.Minute, "the mark of "+consumer, func() bool { return feed.isRefused(consumer) })
+		q := existingQueue(t, d, "feed@"+consumer)
+		var bodies []string
+		for _, m := range q.ReceiveAll(len(want)) {
+			bodies = append(bodies, *m.Body)
+		}
+		slices.Sort(bodies)
+		wantEqual(t, "the messages of "+consumer, bodies, want)
+		q.WantNone(0)
+	}
+	for _, consumer := range feed.others {
+		wantEqual(t, "whether OpenReader refuses "+consumer, feed.isRefused(consumer), false)
+		wantEqual(t, "the offset of "+consumer, describePartitions(t.Context(), t, feed.db, "feed", consumer)[0].Committed, 1)
+	}
+}
+
+// upgradedFeed is another application's topic with the messages 0, 1 and 2. Each consumer has committed the first.
+type upgradedFeed struct {
+	t      *testing.T
+	db     *sdk.Driver
+	client *sqs.Client
+	start  time.Time // lies between the last two messages
+
+	queues map[string][]string // the visible messages, by consumer
+	others []string            // the consumers that must not be queues
+}
+
+func newUpgradedFeed(t *testing.T, d *Deployment) *upgradedFeed {
+	t.Helper()
+	f := &upgradedFeed{t: t, db: d.YDB(t), client: d.SQS(t), queues: map[string][]string{}}
+	testcheck.Must(t, f.db.Topic().Create(t.Context(), "feed"))
+	q := d.Actions(t, jsonProtocol).Create(t, "feed")
+	q.Send("0")
+	q.Send("1")
+	f.start = time.Now().Add(2 * time.Second).Truncate(time.Second)
+	pass(t, time.Until(f.start))
+	q.Send("2")
+	return f
+}
+
+// add adds a consumer for one round, and returns its name and that of its queue.
+func (f *upgradedFeed) add(c topictypes.Consumer, round int) (consumer string, queue *string) {
+	f.t.Helper()
+	c.Name = fmt.Sprint(c.Name, "-", round)
+	testcheck.Must(f.t, f.db.Topic().Alter(f.t.Context(), "feed", topicoptions.AlterWithAddConsumers(c)))
+	testcheck.Must(f.t, f.db.Topic().CommitOffset(f.t.Context(), "feed", 0, c.Name, 1))
+	return c.Name, new("feed@" + c.Name)
+}
+
+// callAt makes a request at one gateway, and repeats it while the gateways change.
+func callAt[In, Out any](t *testing.T, gateway *proc, action func(context.Context, In, ...func(*sqs.Options)) (Out, error), in In) Out {
+	t.Helper()
+	request := func(ctx context.Context, in In) (Out, error) { return action(ctx, in, atGateway(gateway)) }
+	return succeed(whileUnavailable(t.Context(), request, in))(t)
+}
+
+// leaveStates has a gateway of the release look up, claim and use consumers.
+func (f *upgradedFeed) leaveStates(old *proc, round int) {
+	t := f.t
+	t.Helper()
+	readerMark := map[string]string{"_version": strconv.FormatInt(f.start.Unix(), 10)} // as topicclient of the release writes it
+	for _, c := range []topictypes.Consumer{{Name: "named"}, {Name: "reader", Attributes: readerMark}, {Name: "late-named", ReadFrom: f.start}} {
+		consumer, queue := f.add(c, round)
+		callAt(t, old, f.client.GetQueueUrl, &sqs.GetQueueUrlInput{QueueName: queue})
+		f.others = append(f.others, consumer)
+	}
+
+	consumer, queue := f.add(topictypes.Consumer{Name: "claimed"}, round)
+	callAt(t, old, f.client.CreateQueue, &sqs.CreateQueueInput{QueueName: queue})
+	f.queues[consumer] = []string{"1", "2"}
+
+	consumer, queue = f.add(topictypes.Consumer{Name: "late-claimed", ReadFrom: f.start}, round)
+	callAt(t, old, f.client.CreateQueue, &sqs.CreateQueueInput{QueueName: queue})
+	f.queues[consumer] = []string{"2"}
+
+	consumer, queue = f.add(topictypes.Consumer{Name: "used"}, round)
+	held := callAt(t, old, f.client.ReceiveMessage, &sqs.ReceiveMessageInput{QueueUrl: queue, WaitTimeSeconds: 20, VisibilityTimeout: 600})
+	f.queues[consumer] = slices.DeleteFunc([]string{"1", "2"}, func(body string) bool { return body == *held.Messages[0].Body })
+}
+
+// claim has a replaced gateway make queues of consumers with a start time, which a gateway of the release then serves.
+func (f *upgradedFeed) claim(replaced, old *proc, round int) {
+	t := f.t
+	t.Helper()
+	consumer, queue := f.add(topictypes.Consumer{Name: "late-created", ReadFrom: f.start}, round)
+	callAt(t, replaced, f.client.CreateQueue, &sqs.CreateQueueInput{QueueName: queue})
+	wantEqual(t, "whether OpenReader refuses "+consumer, f.isRefused(consumer), true)
+	counts := callAt(t, old, f.client.GetQueueAttributes, &sqs.GetQueueAttributesInput{
+		QueueUrl: queue, AttributeNames: []types.QueueAttributeName{"ApproximateNumberOfMessages"},
+	})
+	wantEqual(t, "the count of "+consumer, counts.Attributes["ApproximateNumberOfMessages"], "1")
+	f.queues[consumer] = []string{"2"}
+
+	consumer, queue = f.add(topictypes.Consumer{Name: "undone"}, round)
+	callAt(t, replaced, f.client.CreateQueue, &sqs.CreateQueueInput{QueueName: queue})
+	callAt(t, old, f.client.DeleteQueue, &sqs.DeleteQueueInput{QueueUrl: queue})
+	f.others = append(f.others, consumer)
+}
+
+// isRefused reports whether OpenReader refuses a consumer as a queue's. The reader commits nothing.
+func (f *upgradedFeed) isRefused(consumer string) bool {
+	f.t.Helper()
+	reader, err := topicclient.OpenReader(f.t.Context(), topicclient.ReaderOptions{Driver: f.db, Topic: "feed", Consumer: consumer})
+	if strings.Contains(fmt.Sprint(err), "a queue's own consumer") {
+		return true
+	}
+	testcheck.Must(f.t, err)
+	testcheck.Must(f.t, reader.Close(f.t.Context()))
+	return false
+}
