@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
 	"sqsgate/gateway/console"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
@@ -56,6 +58,30 @@ func TestOnlyALowerTopicRetentionShortensIt(t *testing.T) {
 		wantTopicRetention(s, 15*time.Minute)
 		declare(s, topicPeriod, "60")
 		wantTopicRetention(s, time.Minute)
+	})
+}
+
+func TestRaisingAPeriodNeverShortensAnSNSTopicsRetention(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		declare := func(ofTopic, ofSubscription string) {
+			d := teststack.DeclaredSubscription("events", teststack.Attributes{queuePeriod: ofSubscription})
+			d.Topics[0].Attributes = teststack.Attributes{topicPeriod: ofTopic}
+			s.Declare(d)
+		}
+		declare("3600", "400000")
+		topic, err := s.SNS().Topic(t.Context(), "events")
+		testcheck.Must(t, err)
+		path := topic.Entry.Topic
+		s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: path, AddConsumers: []*Ydb_Topic.Consumer{{Name: "ledger"}}})
+		declare("5", "400000")
+		s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: path, DropConsumers: []string{"ledger"}})
+
+		declare("600", "500000")
+		testcheck.Elapse(10 * time.Minute)
+		if got := s.DescribeYDBTopic(path).GetRetentionPeriod().AsDuration(); got != time.Hour {
+			t.Errorf("the topic's retention is %v, want an hour", got)
+		}
 	})
 }
 
