@@ -2,6 +2,7 @@ package codec
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -77,14 +78,18 @@ func appendAttributes(b []byte, list []Attribute) []byte {
 
 // decodeAttributes parses what appendAttributes or YDB's own SQS endpoint wrote. Values
 // alias b. Unknown fields are skipped. If any attribute is invalid in SQS, the whole list
-// is rejected.
-func decodeAttributes(b []byte) ([]Attribute, error) {
+// is rejected. The result can reuse spare, which is an earlier one or nil.
+func decodeAttributes(b []byte, spare []Attribute) ([]Attribute, error) {
 	var list []Attribute
 	err := eachField(b, func(num int32, value []byte) error {
 		if num != fieldAttribute {
 			return nil
 		}
-		a, err := decodeAttribute(value)
+		var knownName string
+		if len(list) < len(spare) {
+			knownName = spare[len(list)].Name
+		}
+		a, err := decodeAttribute(value, knownName)
 		if err != nil {
 			return err
 		}
@@ -97,7 +102,7 @@ func decodeAttributes(b []byte) ([]Attribute, error) {
 			}
 		}
 		if list == nil {
-			list = make([]Attribute, 0, 4)
+			list = slices.Grow(spare[:0], 4)
 		}
 		list = append(list, a)
 		return nil
@@ -108,7 +113,8 @@ func decodeAttributes(b []byte) ([]Attribute, error) {
 	return list, nil
 }
 
-func decodeAttribute(b []byte) (Attribute, error) {
+// decodeAttribute parses one attribute. knownName is a valid name that it may have, or empty.
+func decodeAttribute(b []byte, knownName string) (Attribute, error) {
 	var name, dataType, text, binary []byte
 	err := eachField(b, func(num int32, value []byte) error {
 		switch num {
@@ -126,12 +132,16 @@ func decodeAttribute(b []byte) (Attribute, error) {
 	if err != nil {
 		return Attribute{}, err
 	}
-	validName := len(name) > 0 && utf8.RuneCount(name) <= maxAttributeName && ValidBody(name)
-	validType := utf8.RuneCount(dataType) <= maxAttributeType && ValidBody(dataType)
-	if !validName || !validType {
+	a := Attribute{Name: knownName, DataType: typeName(dataType)}
+	if string(name) != knownName {
+		a.Name = ""
+		if validText(name, maxAttributeName) {
+			a.Name = string(name)
+		}
+	}
+	if a.Name == "" || !validText(dataType, maxAttributeType) {
 		return Attribute{}, errBadAttributes
 	}
-	a := Attribute{Name: string(name), DataType: typeName(dataType)}
 	switch {
 	case a.Binary():
 		a.Value = binary
@@ -144,6 +154,10 @@ func decodeAttribute(b []byte) (Attribute, error) {
 		return Attribute{}, errBadAttributes
 	}
 	return a, nil
+}
+
+func validText(b []byte, maxCharacters int) bool {
+	return (len(b) <= maxCharacters || utf8.RuneCount(b) <= maxCharacters) && ValidBody(b)
 }
 
 // typeName avoids an allocation for data types without a custom label.

@@ -9,13 +9,23 @@ package codec
 // record's own group; [Header.Group] adds the fallback to the producer ID. The result may
 // alias r.Data and r.Metadata.
 func (e Encodings) Decode(r Record) (m Message, problems int) {
-	m, headers, problems := e.DecodeApart(r)
+	return e.DecodeReusing(r, nil)
+}
+
+// DecodeReusing is [Encodings.Decode] for a loop. It overwrites spare, which is the Attributes of an earlier result, and
+// allocates no name that is unchanged.
+func (e Encodings) DecodeReusing(r Record, spare []Attribute) (m Message, problems int) {
+	m, headers, problems := e.decodeApart(r, spare)
 	m.Attributes, _ = headers.Merge(m.Attributes)
 	return m, problems
 }
 
 // DecodeApart is like [Encodings.Decode], but keeps the headers apart from the message's regular attributes.
 func (e Encodings) DecodeApart(r Record) (m Message, headers Headers, problems int) {
+	return e.decodeApart(r, nil)
+}
+
+func (e Encodings) decodeApart(r Record, spare []Attribute) (m Message, headers Headers, problems int) {
 	content := envelope{body: r.Data}
 	opened := false
 	if r.Codec == Envelope {
@@ -30,7 +40,7 @@ func (e Encodings) DecodeApart(r Record) (m Message, headers Headers, problems i
 	m.DelaySeconds = -1
 	items := content.allItems(r.Metadata)
 	for i := range items {
-		if !m.parseItem(&items[i]) {
+		if !m.parseItem(&items[i], spare) {
 			problems++
 		}
 	}
@@ -54,7 +64,7 @@ func (e Encodings) DecodeApart(r Record) (m Message, headers Headers, problems i
 
 // parseItem parses one metadata item into m and reports whether it is valid. Unknown keys are
 // ignored and count as valid. If a key occurs twice, the first value wins.
-func (m *Message) parseItem(item *Item) bool {
+func (m *Message) parseItem(item *Item, spare []Attribute) bool {
 	switch item.Key {
 	case keyGroup:
 		return parseText(&m.GroupID, item.Value, MaxMetadataBytes)
@@ -79,7 +89,10 @@ func (m *Message) parseItem(item *Item) bool {
 		}
 		return ok
 	case keyAttributes:
-		list, err := decodeAttributes(item.Value)
+		if m.Attributes != nil {
+			spare = nil
+		}
+		list, err := decodeAttributes(item.Value, spare)
 		if err == nil && m.Attributes == nil {
 			m.Attributes = list
 		}

@@ -87,7 +87,7 @@ func open(data []byte) (e envelope, err error) {
 		return envelope{}, errBadEnvelope
 	}
 	e.body = body
-	if e.attributes, err = decodeAttributes(head); err != nil {
+	if e.attributes, err = decodeAttributes(head, nil); err != nil {
 		return envelope{}, errBadEnvelope
 	}
 

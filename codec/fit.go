@@ -99,7 +99,7 @@ func plainContent(r Record) (envelope, bool) {
 func cutAttributes(items []Item) (attributes []Attribute, others []Item) {
 	var m Message
 	for i := range items {
-		m.parseItem(&items[i])
+		m.parseItem(&items[i], nil)
 		if m.Attributes != nil {
 			return m.Attributes, without(items, i)
 		}

@@ -159,7 +159,7 @@ func TestEnvelopeHasTheFirstHeadersAsAttributes(t *testing.T) {
 	original := Record{Codec: Raw, Metadata: slices.Concat(regular, tinyHeaders(800))}
 
 	head, _, _ := splitEnvelope(Moved(original, longest()).Data)
-	got, err := decodeAttributes(head)
+	got, err := decodeAttributes(head, nil)
 	if want := decoded(t, original).Attributes[:10]; err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("the attributes are %q, want %q: %v", got, want, err)
 	}

@@ -16,7 +16,7 @@ func FuzzAttributes(f *testing.F) {
 	f.Add([]byte("\x0a\x02\x0a\x00"))
 	f.Add([]byte("\x08\x01"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		list, err := decodeAttributes(b)
+		list, err := decodeAttributes(b, nil)
 		if err != nil {
 			return
 		}
@@ -24,7 +24,7 @@ func FuzzAttributes(f *testing.F) {
 		if len(again) != attributesSize(list) {
 			t.Fatalf("size %d, computed %d", len(again), attributesSize(list))
 		}
-		back, err := decodeAttributes(again)
+		back, err := decodeAttributes(again, nil)
 		if err != nil {
 			t.Fatalf("what was decoded does not decode again: %v", err)
 		}

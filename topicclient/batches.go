@@ -102,8 +102,9 @@ type batch struct {
 	messages []Received
 	first    Received // as it was before the application got the messages
 	bytes    int
-	err      error        // why its only message cannot be decoded
-	record   codec.Record // reused for each message
+	err      error // why its only message cannot be decoded
+	unpacker unpacker
+	expected int // the size of the previous batch, because further claims may follow the first
 }
 
 // success returns the result of a batch that the application has passed.
@@ -125,7 +126,7 @@ func (r *Reader) fill(ctx context.Context, b *batch, next claim, opts BatchOptio
 		if e.encoded == nil || e.offset < c.stored || e.writtenAt < c.readFrom { // The server finds that time only roughly.
 			continue
 		}
-		m, err := r.decode(&b.record, c.partition, e)
+		m, err := r.decode(&b.unpacker, c.partition, e)
 		if m.CopyForOther {
 			continue
 		}
@@ -135,7 +136,7 @@ func (r *Reader) fill(ctx context.Context, b *batch, next claim, opts BatchOptio
 			return false
 		}
 		if b.messages == nil {
-			b.messages = make([]Received, 0, 1+min(len(c.entries)-1, opts.MaxBytes/max(1, size)))
+			b.messages = make([]Received, 0, max(b.expected, 1+min(len(c.entries)-1, opts.MaxBytes/max(1, size))))
 			b.first = m
 		}
 		b.messages = append(b.messages, m)
@@ -147,16 +148,17 @@ func (r *Reader) fill(ctx context.Context, b *batch, next claim, opts BatchOptio
 }
 
 // decode converts a buffered message. It leaves out the content of a copy for another consumer.
-func (r *Reader) decode(record *codec.Record, partition int64, e *fetched) (Received, error) {
+func (r *Reader) decode(u *unpacker, partition int64, e *fetched) (Received, error) {
+	record := &u.record
 	m := Received{Partition: partition, Offset: e.offset, WrittenAt: time.UnixMilli(e.writtenAt).UTC()}
 	seqNo, err := e.unpack(record)
 	m.CopyForOther = r.consumer.isCopyForOther(*record, r.topic, seqNo)
 	if err == nil && !m.CopyForOther {
-		m.Message, err = r.contentOf(*record)
+		m.Message, err = r.contentOf(u)
 	}
 	if err != nil {
 		err = undecodable(&m, r.topic, err)
-		m.Message, _ = messageOf(codec.Record{ProducerID: record.ProducerID, Metadata: record.Metadata}, record.Data) // Only an envelope can fail.
+		m.Message, _ = u.messageOf(codec.Record{ProducerID: record.ProducerID, Metadata: record.Metadata}, record.Data) // Only an envelope can fail.
 		m.Codec = record.Codec
 	}
 	if r.positions.Load != nil && strings.HasSuffix(r.topic, ".fifo") {
@@ -165,9 +167,10 @@ func (r *Reader) decode(record *codec.Record, partition int64, e *fetched) (Rece
 	return m, err
 }
 
-func (r *Reader) contentOf(record codec.Record) (_ Message, err error) {
+func (r *Reader) contentOf(u *unpacker) (_ Message, err error) {
+	record := u.record
 	if record.Codec == codec.Envelope {
-		return messageOf(record, nil)
+		return u.messageOf(record, nil)
 	}
 	body := record.Data
 	if record.Codec != codec.Raw {
@@ -175,7 +178,7 @@ func (r *Reader) contentOf(record codec.Record) (_ Message, err error) {
 			return Message{}, err
 		}
 	}
-	return messageOf(codec.Record{ProducerID: record.ProducerID, Metadata: record.Metadata}, body)
+	return u.messageOf(codec.Record{ProducerID: record.ProducerID, Metadata: record.Metadata}, body)
 }
 
 // settle records the outcome of a batch, and empties it.
@@ -197,5 +200,5 @@ func (r *Reader) settle(ctx context.Context, b *batch, result batchResult) {
 		r.counters.bytes.Add(int64(b.bytes))
 	}
 	r.inbox.settle(b, result)
-	*b = batch{claims: b.claims[:0], record: b.record}
+	*b = batch{claims: b.claims[:0], unpacker: b.unpacker, expected: len(b.messages)}
 }

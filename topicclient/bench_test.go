@@ -118,15 +118,26 @@ func benchMessages(count, size int) []topicclient.Message {
 	return messages
 }
 
-// BenchmarkReader reads, decodes and commits a backlog with Batches, and with the SDK's batch reader and Consumer.Decode.
+// BenchmarkReader reads and commits a backlog with Batches, and with the SDK's batch reader and io.ReadAll. The SDK's side does
+// less: it leaves the attributes packed. It gets its zstd decoder from ReaderDecoders.
 func BenchmarkReader(b *testing.B) {
 	for _, c := range []struct {
-		name        string
-		count, size int
-		compression topicclient.Compression
-	}{{"200B", 200_000, 200, topicclient.Uncompressed}, {"5KiB-zstd", 20_000, 5 << 10, topicclient.Zstd}} {
+		name                    string
+		count, size, attributes int
+		compression             topicclient.Compression
+	}{
+		{"200B", 200_000, 200, 0, topicclient.Uncompressed},
+		{"200B-attributes", 200_000, 200, 3, topicclient.Uncompressed},
+		{"5KiB-zstd", 20_000, 5 << 10, 0, topicclient.Zstd},
+	} {
 		b.Run(c.name, func(b *testing.B) {
 			messages := benchMessages(1000, c.size)
+			for i := range messages {
+				messages[i].Attributes = map[string]string{}
+				for n := range c.attributes {
+					messages[i].Attributes[fmt.Sprint("header-", n)] = fmt.Sprintf("value-%04d", i+n)
+				}
+			}
 			inEachSetting(b, func(b *testing.B, db *ydb.Driver) {
 				w, err := topicclient.OpenWriter(b.Context(), topicclient.WriterOptions{Driver: db, Topic: eventsTopic, Compression: c.compression})
 				testcheck.Must(b, err)
@@ -168,12 +179,11 @@ func readWithSDK(b *testing.B, db *ydb.Driver, count int) {
 	defer drop()
 	r, err := db.Topic().StartReader(name, topicoptions.ReadTopic(eventsTopic), topicclient.ReaderDecoders())
 	testcheck.Must(b, err)
-	consumer := topicclient.Consumer{Driver: db, Name: name}
 	for count > 0 {
 		batch, err := r.ReadMessagesBatch(b.Context())
 		testcheck.Must(b, err)
 		for _, m := range batch.Messages {
-			if _, err := consumer.Decode(m); err != nil {
+			if _, err := io.ReadAll(m); err != nil {
 				b.Fatal(err)
 			}
 		}

@@ -4,11 +4,16 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
+	"sync"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/encoding"
+	grpcproto "google.golang.org/grpc/encoding/proto"
+	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/emptypb"
 
 	topicapi "sqsgate/internal/ydb"
 )
@@ -21,15 +26,16 @@ type (
 
 // openStream opens a read session, which ends with ctx. Without partitions, it gets its part of the whole topic.
 func (r *Reader) openStream(ctx context.Context, cancel func(), partitions []int64) (stream readStream, _ error) {
+	host, _ := os.Hostname() // The process ID alone still helps an operator.
 	init := &Ydb_Topic.StreamReadMessage_InitRequest{
 		TopicsReadSettings:        []*Ydb_Topic.StreamReadMessage_InitRequest_TopicReadSettings{{Path: r.topic, PartitionIds: partitions}},
 		Consumer:                  r.consumer.Name,
-		ReaderName:                sessionName(),
+		ReaderName:                fmt.Sprintf("%s-pid-%d", host, os.Getpid()),
 		AutoPartitioningSupport:   true,
 		PartitionMaxInFlightBytes: uint64(r.inbox.window),
 	}
 	err := topicapi.Await(cancel, func() (err error) {
-		if stream, err = r.topics.StreamRead(ctx); err != nil {
+		if stream, err = r.topics.StreamRead(ctx, grpc.ForceCodecV2(readCodec{encoding.GetCodecV2(grpcproto.Name)})); err != nil {
 			return err
 		}
 		_ = stream.Send(&fromClient{ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_InitRequest{InitRequest: init}}) // receive reports the cause.
@@ -42,27 +48,43 @@ func (r *Reader) openStream(ctx context.Context, cancel func(), partitions []int
 	return stream, err
 }
 
-// sessionName returns the name by which an operator finds the process that holds a partition.
-func sessionName() string {
-	host, _ := os.Hostname() // The process ID alone still helps.
-	return fmt.Sprintf("%s-pid-%d", host, os.Getpid())
-}
-
 // receive returns the server's next message, and separately its read response, if it is one.
 func receive(stream readStream) (*fromServer, readResponse, error) {
-	var undecoded emptypb.Empty // All fields are unknown to it, so it keeps their bytes.
-	if err := stream.RecvMsg(&undecoded); err != nil {
+	var m serverMessage
+	if err := stream.RecvMsg(&m); err != nil {
 		return nil, readResponse{}, err
 	}
-	data, rest, err := cutReadResponse(undecoded.ProtoReflect().GetUnknown())
+	return &m.rest, m.data, topicapi.Check(m.rest.GetStatus(), m.rest.GetIssues())
+}
+
+// serverMessage is a message of the server, whose read response is decoded apart.
+type serverMessage struct {
+	data readResponse
+	rest fromServer
+}
+
+// readCodec decodes a serverMessage from a reused buffer. The protobuf codec would first copy all its bytes to the heap.
+type readCodec struct{ encoding.CodecV2 }
+
+//nolint:gochecknoglobals // Unlike a buffer in each session, a pool is freed when no backlog is read.
+var responseBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// Name is empty, which leaves the content type as it is.
+func (readCodec) Name() string { return "" }
+
+func (readCodec) Unmarshal(data mem.BufferSlice, into any) error {
+	buffer, _ := responseBuffers.Get().(*[]byte)
+	defer responseBuffers.Put(buffer)
+	*buffer = slices.Grow((*buffer)[:0], data.Len())[:data.Len()]
+	data.CopyTo(*buffer)
+
+	m, _ := into.(*serverMessage) // Only receive calls RecvMsg.
+	response, rest, err := cutReadResponse(*buffer)
 	if err != nil {
-		return nil, readResponse{}, err
+		return err
 	}
-	response := new(fromServer)
-	if err := proto.Unmarshal(rest, response); err != nil {
-		return nil, readResponse{}, err
-	}
-	return response, data, topicapi.Check(response.GetStatus(), response.GetIssues())
+	m.data = response
+	return proto.Unmarshal(rest, &m.rest)
 }
 
 func creditRequest(bytes int64) *fromClient {
