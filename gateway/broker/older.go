@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"sqsgate/consumer"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/sns/entry"
@@ -59,19 +58,12 @@ func (b *Broker) sentBefore(ctx context.Context, q *catalog.Queue, limit time.Ti
 		deadLetters = deadLetters || SameTopic(target, q.Name)
 	}
 
-	return searchShards(b.QueueOf(q), func(spec consumer.Spec) (time.Time, error) {
-		return b.Consumer.SentBefore(ctx, spec, limit, deadLetters)
-	})
-}
-
-// searchShards searches all shards of q for a message, and returns the first send time or error that it gets.
-func searchShards(q *Queue, search func(consumer.Spec) (time.Time, error)) (time.Time, error) {
 	type result struct {
 		sent time.Time
 		err  error
 	}
-	results := q.eachShard(func(shard *Queue) result {
-		sent, err := search(shard.spec)
+	results := b.QueueOf(q).eachShard(func(shard *Queue) result {
+		sent, err := b.Consumer.SentBefore(ctx, shard.spec, limit, deadLetters)
 		return result{sent, err}
 	})
 	for _, r := range results {

@@ -12,8 +12,8 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// A non-default consumer that already exists may be another application's. It becomes a queue only if CreateQueue or a
-// declaration claims it. Such a queue has no journal until it is loaded, and until then its deletion leaves the consumer.
+// A non-default consumer that already exists may belong to another application. It becomes a queue only if CreateQueue
+// or a declaration claims it. Such a queue has no journal until it is loaded, so an earlier deletion leaves the consumer.
 
 var (
 	// ErrOnlyConsumer is the ErrNotFound of a name whose topic and consumer exist.

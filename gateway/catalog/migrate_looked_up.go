@@ -23,7 +23,7 @@ func (o *ownership) isUnclaimed(e *replica.Entry) bool {
 	return e.Bound && e.SNS == nil && !e.Claimed && o.hasNamedConsumer(&e.Queue)
 }
 
-// mayBeLookedUp reports whether the consumer of e on the topic t may be another application's, and must not be altered.
+// mayBeLookedUp reports whether the consumer of e on the topic t is possibly external, and must not be altered.
 func (w *retentionWatch) mayBeLookedUp(e *replica.Entry, t *Ydb_Topic.DescribeTopicResult) bool {
 	return w.ownership.isUnclaimed(e) && !ydb.IsQueueConsumer(ydb.ConsumerOf(t, e.Consumer))
 }
