@@ -15,6 +15,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
+	topicapi "sqsgate/internal/ydb"
 	"sqsgate/topicclient"
 	"sqsgate/topicd"
 )
@@ -186,6 +187,7 @@ func TestPositionBehindTheCommitEndsTheReader(t *testing.T) {
 	})
 }
 
+// Another session has the grandparent, and has not noticed the restore of the database.
 func TestChildDoesNotOvertakeARestoredAncestor(t *testing.T) {
 	t.Parallel()
 	inReaderProfiles(t, 1, func(t *testing.T, e events) {
@@ -195,16 +197,15 @@ func TestChildDoesNotOvertakeARestoredAncestor(t *testing.T) {
 		e.mustRun(newLedger(nil))
 		e.write(3, "c")
 
+		other, err := topicapi.OpenCommitSession(t.Context(), e.Conn.Topics(), topicapi.CommitRequest{
+			Path: eventsTopic, Consumer: "analytics", Partitions: []int64{0}, Changed: func() {},
+		})
+		testcheck.Must(t, err)
+		defer other.Close()
+		testcheck.Elapse(time.Second)
+
 		l := newLedger(map[int64]int64{0: 1})
-		opts := l.options()
-		opts.Positions.Load = func(ctx context.Context, p *topicclient.Position) error {
-			if p.Partition == 0 { // So a child that does not wait for this position is quicker.
-				testcheck.Sleep(10 * time.Second)
-			}
-			return l.load(ctx, p)
-		}
-		r := e.open(opts)
-		e.wantPositionError(r.Consume(e.within(time.Minute), topicclient.ConsumeOptions{Handler: l.handler(r)}), "partition 0")
+		e.wantPositionError(e.runLedger(l, topicclient.ReaderOptions{}), "partition 0")
 		l.wantBodies(t, "")
 	})
 }
