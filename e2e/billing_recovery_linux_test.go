@@ -129,7 +129,8 @@ func (b *billing) recreateQueue() {
 
 // skipEvent lets one ledger pass an event, with the command that peek prints.
 func (b *billing) skipEvent() {
-	b.sendSome(5)
+	b.sendSome(1) // It is written only once. A ledger would store the repetition of a write that it has never seen.
+	b.sendSome(4)
 	peeked := b.sqsgate("readers", "peek", billingQueue, "ledger")
 	event := regexp.MustCompile(`"customer\\?": \\?"(\w+)\\?", \\?"number\\?": (\d+)`).FindStringSubmatch(peeked)
 	_, command, found := strings.Cut(peeked, "run: sqsgate ")
