@@ -28,7 +28,7 @@ var (
 	ErrConnected = errors.New("the reader is connected; stop all its instances first")
 	// ErrNoRewind means that the server has refused to move a reader back.
 	ErrNoRewind = errors.New("before 25.1.2, YDB cannot move a reader back into a split partition that it has finished; " +
-		"seek to a time after the split, or read with a new consumer")
+		"seek to a time after the split, or read with a new consumer; a reader with stored positions needs its name, so drop it and add it again")
 	// ErrPartlyMoved marks an error after which some of a reader's offsets may have changed.
 	ErrPartlyMoved = errors.New("the change was interrupted, and may have moved the reader in only some partitions; " +
 		"keep the reader stopped, and repeat the change")
