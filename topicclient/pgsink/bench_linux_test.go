@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"syscall"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -26,7 +25,8 @@ import (
 
 // BenchmarkSink stores a backlog of random text in a table with a primary key, with one INSERT for each batch. It then inserts
 // the same batches from memory with a bare pgx loop for each partition, on the same pool. "ratio" is the sink's share of that
-// loop's rows per second. The topic server runs in this process, so it competes with PostgreSQL for the CPUs.
+// loop's rows per second. The topic server runs in this process, so it competes with PostgreSQL for the CPUs. "db-ns/row" is
+// PostgreSQL's CPU time.
 func BenchmarkSink(b *testing.B) {
 	pg := testpostgres.New(b)
 	for _, load := range []struct{ size, count int }{{200, 128_000}, {5 << 10, 12_800}} {
@@ -45,33 +45,26 @@ func BenchmarkSink(b *testing.B) {
 						var batches [][][]topicclient.Received
 						f.measure(&sink, func() { batches = f.runSink(partitions, load.count) })
 						f.measure(&bare, func() { f.runBareLoops(batches) })
-						b.Log(len(slices.Concat(batches...)), sink, bare)
 					}
 					b.ReportMetric(float64(b.N*load.count)/sink.wall.Seconds(), "rows/s")
 					b.ReportMetric(bare.wall.Seconds()/sink.wall.Seconds(), "ratio")
-					b.ReportMetric(bare.database.Seconds()/sink.database.Seconds(), "db-cpu-ratio")
+					b.ReportMetric(float64(sink.database)/float64(b.N*load.count), "db-ns/row")
+					b.ReportMetric(float64(bare.database)/float64(b.N*load.count), "bare-db-ns/row")
 				})
 			}
 		}
 	}
 }
 
-type cost struct{ wall, database, process time.Duration }
+type cost struct{ wall, database time.Duration }
 
 // measure adds the cost of storing all rows to total.
 func (f *fixture) measure(total *cost, store func()) {
 	f.exec("TRUNCATE bodies; DROP TABLE IF EXISTS sqsgate_deduplication")
-	began, before, p := time.Now(), f.databaseCPU(), processCPU()
+	before, began := f.databaseCPU(), time.Now()
 	store()
 	total.wall += time.Since(began)
 	total.database += f.databaseCPU() - before
-	total.process += processCPU() - p
-}
-
-func processCPU() time.Duration {
-	var u syscall.Rusage
-	_ = syscall.Getrusage(0, &u)
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 // databaseCPU returns the CPU time of the server's processes for the pool's connections.
