@@ -33,7 +33,7 @@ func TestMoveStopsAfterAFailedCheck(t *testing.T) {
 					}
 					return 0, ""
 				}).endpoint
-				e.kind = sqsgateWithShards
+				e.kind = sqsgateServer
 				e.urls["q"] = aws.String(s.url + "/000000000000/q")
 				ends[name] = e
 			}
@@ -56,10 +56,10 @@ func TestMoveStopsIfAKnownSqsgateRejectsTheCheck(t *testing.T) {
 	to.create("q", nil)
 
 	source := from.without("YdbPartitionWriteSpeedBytes").endpoint
-	source.kind = sqsgateWithShards
+	source.kind = sqsgateServer
 	source.urls["q"] = aws.String(from.url + "/000000000000/q")
 	target := to.without().endpoint
-	target.kind = sqsgateWithShards
+	target.kind = sqsgateServer
 	target.urls["q"] = aws.String(to.url + "/000000000000/q")
 
 	plan := new(migrate.Plan)

@@ -22,7 +22,7 @@ func (m *move) checkMovable(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if m.target.kind == sqsgateWithShards {
+	if m.target.kind == sqsgateServer {
 		m.maxBytes, _ = strconv.Atoi(attributes[api.AttrMaximumMessageSize]) // 0 if it is missing
 	}
 
@@ -105,8 +105,7 @@ var errInMemory = errors.New("nothing was moved, because the target keeps its da
 	"start it without --in-memory, or add --allow-in-memory")
 
 // checkDurable returns errInMemory if the target says that it keeps its data in memory. Any of its queues can say so.
-// If its release cannot, it prints a note.
-func (e *endpoint) checkDurable(ctx context.Context, out io.Writer) error {
+func (e *endpoint) checkDurable(ctx context.Context) error {
 	if e.kind == otherServer {
 		return nil
 	}
@@ -120,9 +119,6 @@ func (e *endpoint) checkDurable(ctx context.Context, out io.Writer) error {
 	}
 
 	switch {
-	case isUnknownAttribute(err), err == nil && defined.DefaultConsumer == "": // The same release added both fields.
-		// A line that cannot be written must not stop the move.
-		_, _ = fmt.Fprintln(out, "note: cannot verify that the target keeps its data on disk, because its release does not report --in-memory")
 	case err != nil:
 		return fmt.Errorf("nothing was moved, because the target did not say whether it keeps its data in memory: %w", err)
 	case defined.InMemory:

@@ -19,13 +19,7 @@ const (
 )
 
 // noteConsumers names the other applications' consumers of a queue's topic. role names the server, which is a sqsgate.
-// defined is nil if its release reports no definitions.
 func noteConsumers(notes *migrate.Notes, queue string, defined *api.Definition, role, effect string) {
-	if defined == nil || defined.Others == nil {
-		notes.Notef("the %s's release does not report whether other applications have consumers on its topics; if so, %s", role, effect)
-		return
-	}
-
 	others := defined.Others
 	if others.Unknown {
 		notes.Notef("queue %q: the %s cannot list all consumers of its topic; if other applications have some, %s", queue, role, effect)
@@ -57,7 +51,7 @@ func (e *endpoint) noteSourceConsumers(plan *migrate.Plan, effect string) {
 func (e *endpoint) checkConsumers() error {
 	names := slices.DeleteFunc(e.names(), func(name string) bool {
 		saved := e.saved[name]
-		return saved == nil || saved.Definition == nil || saved.Definition.Use == "" || saved.Definition.Use == api.ConsumerUsed
+		return saved == nil || saved.Definition.Use == "" || saved.Definition.Use == api.ConsumerUsed
 	})
 	if len(names) == 0 {
 		return nil
@@ -75,7 +69,7 @@ func (e *endpoint) noteTargetConsumers(ctx context.Context, out io.Writer) {
 	names := e.names()
 	definitions, err := readEach(ctx, names, func(ctx context.Context, name string) (*api.Definition, error) {
 		defined, err := e.reportedDefinition(ctx, e.urls[name])
-		if err != nil && !isUnknownAttribute(err) {
+		if err != nil {
 			defined = &api.Definition{Others: &api.OtherConsumers{Unknown: true}}
 		}
 		return defined, ctx.Err()

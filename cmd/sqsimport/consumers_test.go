@@ -24,18 +24,6 @@ func newServerBeside(t *testing.T, consumer string) *server {
 	return newServerWith(t, gateway.Options{Conn: conn})
 }
 
-// respondAs gives the responses in which an earlier release differs, for a queue without attributes on an existing topic.
-func respondAs(release, request string) (status int, body string) {
-	asksDefinition := strings.Contains(request, api.AttrDefinition)
-	switch {
-	case release == "0.9" && asksDefinition:
-		return http.StatusOK, `{"Attributes":{"YdbDefinition":"{\"existing_topic\":true}"}}`
-	case release == "0.8" && asksDefinition, release == "0.3" && strings.Contains(request, "YdbShards"):
-		return http.StatusBadRequest, `{"__type":"com.amazonaws.sqs#InvalidAttributeName"}`
-	}
-	return 0, ""
-}
-
 func TestDoubtfulConsumerOfTheLatestReleaseIsNotOpened(t *testing.T) {
 	source, to := newServerBeside(t, "theirs"), newServer(t, "")
 	source.create("feed@theirs", nil)
@@ -46,7 +34,7 @@ func TestDoubtfulConsumerOfTheLatestReleaseIsNotOpened(t *testing.T) {
 			if !strings.Contains(request, api.AttrDefinition) {
 				return 0, ""
 			}
-			return http.StatusOK, `{"Attributes":{"YdbDefinition":"{\"use\":\"` + use + `\"}"}}`
+			return http.StatusOK, `{"Attributes":{"YdbDefinition":"{\"use\":\"` + use + `\",\"default_consumer\":\"sqsgate\",\"other_consumers\":{}}"}}`
 		})
 		const doubt = `cannot say whether ["feed@theirs"] are queues`
 
@@ -82,11 +70,4 @@ func TestOtherApplicationsConsumersAreNamed(t *testing.T) {
 	_, notes, err := moveMessages(t.Context(), from, to)
 	testcheck.Must(t, err)
 	wantNotes(t, notes, atSource, `at the target has consumers of other applications ("early")`)
-
-	released := func(_, request string) (int, string) { return respondAs("0.9", request) }
-	_, notes, err = moveMessages(t.Context(), from.filtered(released), to.filtered(released))
-	testcheck.Must(t, err)
-	for _, role := range []string{"source", "target"} {
-		wantSame(t, "general notes about the "+role, strings.Count(notes, role+"'s release does not report"), 1)
-	}
 }

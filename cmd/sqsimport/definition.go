@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,10 +16,12 @@ import (
 type serverKind int
 
 const (
-	otherServer          serverKind = iota
-	sqsgateWithoutShards            // before release 0.4; its queues are translated like those of other servers
-	sqsgateWithShards
+	otherServer serverKind = iota
+	sqsgateServer
 )
+
+// errOldRelease rejects a server that cannot say which attributes were set, or whether it keeps its data on disk.
+var errOldRelease = errors.New("the server runs sqsgate 0.18 or earlier; upgrade it first, or use the command of its own release")
 
 // detectKind recognizes a sqsgate by the attributes that it knows. Other servers ignore or reject their names, each in its
 // own way. An outage is an error, because the import would lose attributes without a note.
@@ -29,11 +32,11 @@ func (e *endpoint) detectKind(ctx context.Context, queueURL string) (serverKind,
 
 	attributes, err := e.namedAttributes(ctx, &queueURL, api.AttrShards)
 	if attributes[api.AttrShards] != "" {
-		return sqsgateWithShards, nil
+		return sqsgateServer, nil
 	}
 	if isUnknownAttribute(err) {
 		if _, err = e.namedAttributes(ctx, &queueURL, api.AttrMinActivePartitions); err == nil {
-			return sqsgateWithoutShards, nil
+			return otherServer, errOldRelease
 		}
 	}
 
@@ -67,13 +70,9 @@ func releasedTopicSettings() []string {
 	return []string{api.AttrMinActivePartitions, api.AttrMaxActivePartitions, api.AttrPartitionWriteSpeedBytes, api.AttrTopicRetention}
 }
 
-// readDefinition returns the definition of a sqsgate's queue, or nil if its release reports none. It adds the Ydb
-// attributes that the plan needs to effective.
+// readDefinition returns the definition of a sqsgate's queue. It adds the Ydb attributes that the plan needs to effective.
 func (e *endpoint) readDefinition(ctx context.Context, queueURL string, effective map[string]string) (*api.Definition, error) {
 	defined, err := e.reportedDefinition(ctx, &queueURL)
-	if isUnknownAttribute(err) {
-		return nil, e.readExtensions(ctx, queueURL, effective)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -90,6 +89,9 @@ func (e *endpoint) readDefinition(ctx context.Context, queueURL string, effectiv
 
 func (e *endpoint) reportedDefinition(ctx context.Context, queueURL *string) (*api.Definition, error) {
 	reported, err := e.namedAttributes(ctx, queueURL, api.AttrDefinition)
+	if isUnknownAttribute(err) {
+		return nil, errOldRelease
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -98,17 +100,8 @@ func (e *endpoint) reportedDefinition(ctx context.Context, queueURL *string) (*a
 	if err := json.Unmarshal([]byte(reported[api.AttrDefinition]), defined); err != nil {
 		return nil, fmt.Errorf("decoding %s: %w", api.AttrDefinition, err)
 	}
-	return defined, nil
-}
-
-// readExtensions adds all Ydb attributes of a queue to effective.
-func (e *endpoint) readExtensions(ctx context.Context, queueURL string, effective map[string]string) error {
-	names := append(releasedTopicSettings(), api.AttrShards)
-	values, err := e.namedAttributes(ctx, &queueURL, append(names, api.AttrDefaultGroup)...)
-	if isUnknownAttribute(err) { // Releases before 0.7 have no default group.
-		values, err = e.namedAttributes(ctx, &queueURL, names...)
+	if defined.DefaultConsumer == "" {
+		return nil, errOldRelease
 	}
-
-	maps.Copy(effective, values)
-	return err
+	return defined, nil
 }

@@ -214,20 +214,12 @@ func TestImportFromServersWithoutDefinitions(t *testing.T) {
 	from.create("log@a.fifo", values{"FifoQueue": "true", "YdbDefaultGroup": "producer"})
 	from.create("single.fifo", values{"FifoQueue": "true", "YdbDefaultGroup": "single"})
 
-	for unknown, want := range map[string][]values{
-		"YdbDefinition":                 {{"YdbShards": "2"}, {"FifoQueue": "true", "YdbDefaultGroup": "producer"}, {"YdbDefaultGroup": "single"}},
-		"YdbDefinition YdbDefaultGroup": {{"YdbShards": "2"}, {"FifoQueue": "true"}, nil},
-		"Ydb":                           {nil, {"FifoQueue": "true"}, nil},
-	} {
-		plan, notes := from.without(strings.Fields(unknown)...).save()
-		var got []values
-		for _, q := range plan.Queues {
-			got = append(got, q.Attributes)
-		}
-
-		wantSame(t, "the attributes without "+unknown, got, want)
-		wantSame(t, "a note without "+unknown, strings.Contains(notes, "YdbMinActivePartitions=8 YdbMaxActivePartitions=10"), unknown != "Ydb")
+	plan, _ := from.without("Ydb").save()
+	var got []values
+	for _, q := range plan.Queues {
+		got = append(got, q.Attributes)
 	}
+	wantSame(t, "the attributes", got, []values{nil, {"FifoQueue": "true"}, nil})
 }
 
 // Changes can lead to states that CreateQueue rejects. The file must still apply.

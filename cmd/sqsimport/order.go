@@ -145,7 +145,7 @@ func (c *orderCheck) end(ctx context.Context, moved int64, complete bool) error 
 // written returns how many messages the queue has had. Unless the target reports that, it returns how many the queue has,
 // which omits those that a worker has deleted, and exact is false.
 func (c *orderCheck) written(ctx context.Context) (count int64, exact bool, err error) {
-	if c.target.kind == sqsgateWithShards {
+	if c.target.kind == sqsgateServer {
 		written, err := c.target.topicSetting(ctx, c.name, api.AttrWrittenMessages)
 		if !isUnknownAttribute(err) {
 			return int64(written), err == nil, explainCount(err)

@@ -35,16 +35,12 @@ func (e *endpoint) readQueues(ctx context.Context, prefix string) (*migrate.Plan
 		if err != nil {
 			return nil, err
 		}
-		plan.FromSqsgate = e.kind == sqsgateWithShards
+		plan.FromSqsgate = e.kind == sqsgateServer
 		for i := range queues {
 			e.addQueue(plan, &queues[i])
 		}
 	}
 
-	if scope == "" && e.kind != otherServer {
-		plan.Notef("the source's release does not report whether its lists are complete; if the access key is restricted to certain names, " +
-			"the other queues and SNS topics are left out")
-	}
 	if len(e.urls)+e.denied == 0 {
 		e.noteNoQueues(plan, prefix)
 	}
@@ -54,7 +50,7 @@ func (e *endpoint) readQueues(ctx context.Context, prefix string) (*migrate.Plan
 
 // hasAllActions reports whether the source is known to have tags and SNS, so that a failure is no sign of their absence.
 func (e *endpoint) hasAllActions() bool {
-	return e.kind == sqsgateWithShards || e.listScope != "" || e.isAmazon()
+	return e.kind == sqsgateServer || e.listScope != "" || e.isAmazon()
 }
 
 // checkDenied returns an error if readQueues has left out queues for lack of rights.
@@ -116,7 +112,7 @@ func (e *endpoint) readQueue(ctx context.Context, q *listedQueue) (err error) {
 	if q.attributes, err = e.settings(ctx, &q.url); err != nil {
 		return err
 	}
-	if e.kind == sqsgateWithShards {
+	if e.kind == sqsgateServer {
 		if q.defined, err = e.readDefinition(ctx, q.url, q.attributes); err != nil {
 			return err
 		}
@@ -124,7 +120,7 @@ func (e *endpoint) readQueue(ctx context.Context, q *listedQueue) (err error) {
 
 	tags, err := e.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: &q.url})
 	switch {
-	case isTransient(err), isMissingQueue(err), e.kind == sqsgateWithShards && isOutage(err):
+	case isTransient(err), isMissingQueue(err), e.kind == sqsgateServer && isOutage(err):
 		return err
 	case err != nil:
 		q.tagsErr = err
@@ -170,11 +166,9 @@ func (e *endpoint) addQueue(plan *migrate.Plan, q *listedQueue) {
 	delete(q.tags, savedCountTag)
 	delete(q.tags, movedTag)
 
-	saved := migrate.SavedQueue{Name: name, Tags: q.tags, Effective: q.attributes, Definition: q.defined}
-	if e.kind != otherServer {
-		e.saved[name] = &saved
-	}
 	if plan.FromSqsgate {
+		saved := migrate.SavedQueue{Name: name, Tags: q.tags, Effective: q.attributes, Definition: q.defined}
+		e.saved[name] = &saved
 		plan.AddSaved(saved)
 	} else {
 		plan.Add(name, q.attributes, q.tags)

@@ -4,9 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -55,36 +52,22 @@ func TestEveryPhaseTakesQueuesSideBySide(t *testing.T) {
 	testcheck.Must(t, err)
 }
 
-func TestEarlierReleasesGetNotesAboutWhatTheyDoNotReport(t *testing.T) {
+func TestOldReleasesAreRefused(t *testing.T) {
 	t.Parallel()
-	from, to := newServer(t, ""), newServer(t, "")
-	from.create("q", nil)
+	current, old := newServer(t, ""), newServer(t, "")
+	current.create("q", nil)
+	old.create("q", nil)
 
-	address, err := url.Parse(from.url)
-	testcheck.Must(t, err)
-	proxy := httputil.NewSingleHostReverseProxy(address)
-	proxy.ModifyResponse = func(r *http.Response) error {
-		r.Header.Del(api.ListHeader)
-		return nil
-	}
-	web := httptest.NewServer(proxy)
-	t.Cleanup(web.Close)
-
-	withoutFields := to.filtered(func(_, request string) (int, string) {
+	withoutFields := old.filtered(func(_, request string) (int, string) {
 		if strings.Contains(request, api.AttrDefinition) {
 			return http.StatusOK, `{"Attributes":{"YdbDefinition":"{}"}}`
 		}
 		return 0, ""
 	})
-	for _, target := range []*server{withoutFields, to.without(api.AttrDefinition)} {
-		_, notes, err := moveMessages(t.Context(), &server{url: web.URL}, target)
-		testcheck.Must(t, err)
-		wantSame(t, "whether the list is noted", strings.Contains(notes, "whether its lists are complete"), true)
-		wantSame(t, "whether the store is noted", strings.Contains(notes, "does not report --in-memory"), true)
-	}
-
-	_, notes, err := moveMessages(t.Context(), from, to)
-	if err != nil || strings.Contains(notes, "does not report") {
-		t.Errorf("got the error %v and the notes %q, want neither", err, notes)
+	for _, s := range []*server{withoutFields, old.without(api.AttrDefinition), old.without(api.AttrShards)} {
+		_, _, err := moveMessages(t.Context(), s, current)
+		wantErrorIs(t, err, errOldRelease)
+		_, _, err = moveMessages(t.Context(), current, s)
+		wantErrorIs(t, err, errOldRelease)
 	}
 }

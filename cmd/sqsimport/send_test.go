@@ -53,7 +53,7 @@ func (s *side) Do(r *http.Request) (*http.Response, error) {
 func (s *side) endpoint(queue string) *endpoint {
 	e := newEndpoint(aws.Config{Credentials: placeholderCredentials()}, s.URL)
 	e.Client = sqs.New(e.Options(), func(o *sqs.Options) { o.HTTPClient = s })
-	e.kind = sqsgateWithShards
+	e.kind = sqsgateServer
 	e.urls[queue] = new(s.QueueURL(queue))
 	return e
 }

@@ -141,8 +141,4 @@ func TestExportResolvesNamesWithTheDefaultConsumer(t *testing.T) {
 		{Name: "long", Subscriptions: []declared.Subscription{{Queue: "orders", Attributes: redrive("dead")}}},
 	})
 	newServer(t, "").apply(plan)
-
-	// An earlier release does not report its default consumer.
-	_, _, err := runImport(t, migrate.Flags{Source: s.without("YdbDefinition").url})
-	wantErrorIs(t, err, errUnread)
 }

@@ -33,7 +33,7 @@ type Plan struct {
 
 	// sourceRegion and sourceAccount are those in the source's ARNs, even if sqsgate rejects them.
 	sourceRegion, sourceAccount string
-	// defaultSuffix is "@" and the default consumer of a source that reports it. A queue's name may end in it.
+	// defaultSuffix is "@" and the default consumer of a source that is a sqsgate. A queue's name may end in it.
 	defaultSuffix string
 }
 
@@ -185,7 +185,7 @@ func (p *Plan) Link(addMissing bool) {
 		case !usable:
 			p.Lossf("queue %q: its redrive policy is left out: the dead-letter queue %q must be another queue of the same type", q.Name, target)
 		case p.Find(target) == nil:
-			p.missingf(policy.TargetARN, "queue %q: its redrive policy is left out: the dead-letter queue %q is not among the imported queues", q.Name, target)
+			p.Lossf("queue %q: its redrive policy is left out: the dead-letter queue %q is not among the imported queues", q.Name, target)
 		case p.FromSqsgate && !p.Find(target).allowsSource(q.Name):
 			p.Lossf("queue %q: its redrive policy is left out: the RedriveAllowPolicy of the dead-letter queue %q no longer allows it", q.Name, target)
 		default:

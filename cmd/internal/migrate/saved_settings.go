@@ -38,7 +38,7 @@ func (p *Plan) reconcileTopics() {
 // name is gone, or no queue explains the minimum of partitions.
 func (p *Plan) noteUnsetSettings(topic string, queues []*Queue) {
 	saved := queues[0].Saved
-	if saved == nil || saved.Definition == nil || saved.Definition.ExistingTopic {
+	if saved == nil || saved.Definition.ExistingTopic {
 		return
 	}
 
@@ -66,7 +66,7 @@ func (p *Plan) noteUnsetSettings(topic string, queues []*Queue) {
 // dropOutdatedSettings handles the settings that q has set, but that its topic no longer has. They must not undo
 // the change of another queue or application. shared means that the topic has other queues.
 func (p *Plan) dropOutdatedSettings(q *Queue, shared bool) {
-	if q.Saved == nil || q.Saved.Definition == nil {
+	if q.Saved == nil {
 		return
 	}
 
@@ -97,7 +97,7 @@ func (p *Plan) reconcileYdbTopic(name, path string, attributes map[string]string
 	for _, q := range p.Queues {
 		if topic, _ := api.SplitName(q.Name); topic == path && q.Saved != nil {
 			effective = q.Saved.Effective
-			own = q.Saved.Definition != nil && !q.Saved.Definition.ExistingTopic
+			own = !q.Saved.Definition.ExistingTopic
 		}
 	}
 

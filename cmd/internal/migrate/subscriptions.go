@@ -28,7 +28,7 @@ func (p *Plan) translateSubscription(topic string, source Subscription) (declare
 	}
 	queue := p.findSource(source.Endpoint)
 	if queue == nil {
-		p.missingf(source.Endpoint, "topic %q: the subscription of %.300q is left out: %s", topic, source.Endpoint, p.whyMissing(source.Endpoint))
+		p.Lossf("topic %q: the subscription of %.300q is left out: %s", topic, source.Endpoint, p.whyMissing(source.Endpoint))
 		return declared.Subscription{}, false
 	}
 	s := declared.Subscription{Queue: queue.Name, Attributes: map[string]string{}}
@@ -66,7 +66,7 @@ func (p *Plan) setSubscriptionRedrive(topic string, s declared.Subscription, pol
 	arn := sns.DeadLetterARN(map[string]string{sns.AttrRedrivePolicy: policy})
 	target := p.findSource(arn)
 	if target == nil {
-		p.missingf(arn, "topic %q: the redrive policy of queue %q's subscription is left out: its dead-letter queue is %.300q, and %s",
+		p.Lossf("topic %q: the redrive policy of queue %q's subscription is left out: its dead-letter queue is %.300q, and %s",
 			topic, s.Queue, arn, p.whyMissing(arn))
 		return
 	}
