@@ -26,14 +26,12 @@ type Definition struct {
 	Attributes map[string]string `json:"attributes,omitempty"`
 	// ExistingTopic means that the queue's topic is not known to have been created by this deployment.
 	ExistingTopic bool `json:"existing_topic,omitempty"`
-	// DeduplicationScope is set only by release 0.18 and earlier, in which a FIFO queue keeps the scope of its creation.
-	DeduplicationScope string `json:"deduplication_scope,omitempty"`
-	// Use is set for a queue with a non-default consumer, except by release 0.9.
+	// Use is set for a queue with a non-default consumer.
 	Use ConsumerUse `json:"use,omitempty"`
-	// Others are the consumers that other applications have on the queue's topic. Release 0.9 leaves it nil.
+	// Others are the consumers that other applications have on the queue's topic.
 	Others *OtherConsumers `json:"other_consumers,omitempty"`
 	// DefaultConsumer is the server's consumer for names without one, so q@DefaultConsumer is another name of the
-	// queue q. Release 0.18 and earlier leave it empty.
+	// queue q.
 	DefaultConsumer string `json:"default_consumer,omitempty"`
 	// InMemory means that the server loses all messages when it stops.
 	InMemory bool `json:"in_memory,omitempty"`
