@@ -42,6 +42,10 @@ func (s *Sink) loadPosition(ctx context.Context, p *topicclient.Position) error 
 func (s *Sink) storePosition(ctx context.Context, from, to topicclient.Position) error {
 	return s.transact(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		_, err := movePosition(ctx, tx, from, to)
+		if err == nil && from.Next == 0 { // Imported rejects move to the topic with their position.
+			_, err = tx.Exec(ctx, "UPDATE sqsgate_rejects SET topic_id = $2 WHERE (topic, topic_id, consumer, partition) = ($1, '', $3, $4)",
+				to.Topic, to.TopicID, to.Consumer, to.Partition)
+		}
 		return err
 	})
 }

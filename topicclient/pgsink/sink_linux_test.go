@@ -307,7 +307,10 @@ func testImportedPosition(t *testing.T, f *fixture) {
 	f.write(orders, 0, "rejected", "stored", "a")
 	f.exec(pgsink.Schema + `INSERT INTO sqsgate_positions (topic, consumer, partition, next) VALUES ('/local/orders.fifo', 'one', 0, 2);
 		INSERT INTO sqsgate_rejects (topic, consumer, partition, message_offset, body, error) VALUES ('/local/orders.fifo', 'one', 0, 0, 'rejected', '')`)
-	f.drain(f.options(orders, "one"))
+	opts := f.options(orders, "one")
+	f.drain(opts)
+	f.seek(opts, 0, 2)
+	testcheck.Must(t, f.sink(opts).Rewind(t.Context())) // It keeps the earlier reject.
 	_, _, err := f.sink(f.options("orders.fifo", "one")).Retry(t.Context())
 	testcheck.Must(t, err)
 	f.wantStored("one", "a rejected")
