@@ -84,8 +84,10 @@ func withoutRepeats(ctx context.Context, tx pgx.Tx, position int64, p topicclien
 // interval. The last keys of a split partition stay for two weeks, because a child may be slow.
 func (s *Sink) prune(ctx context.Context) {
 	for due := true; due; due = retry.Wait(ctx, time.Minute, nil) {
-		_, err := s.opts.Pool.Exec(ctx, `DELETE FROM sqsgate_deduplication d WHERE NOT EXISTS (SELECT FROM sqsgate_positions p
-			WHERE p.id = d.position AND d.written_at > p.written_at - interval '6 minutes' AND p.updated_at > now() - interval '14 days')`)
+		// Comparing the time again spares a key that a concurrent transaction has reused.
+		_, err := s.opts.Pool.Exec(ctx, `DELETE FROM sqsgate_deduplication WHERE (key, written_at) IN
+			(SELECT key, written_at FROM sqsgate_deduplication d WHERE NOT EXISTS (SELECT FROM sqsgate_positions p
+			WHERE p.id = d.position AND d.written_at > p.written_at - interval '6 minutes' AND p.updated_at > now() - interval '14 days'))`)
 		if err != nil && ctx.Err() == nil {
 			s.opts.Reader.Logger.LogAttrs(ctx, slog.LevelWarn, "cannot delete old deduplication keys", slog.Any("error", err))
 		}

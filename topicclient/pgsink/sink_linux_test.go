@@ -34,6 +34,7 @@ func TestSink(t *testing.T) {
 		"tables by hand":             func(t *testing.T, f *fixture) { testTablesByHand(t, f, pg.URL) },
 		"repeated writes":            testRepeatedWrites,
 		"old keys":                   testOldKeys,
+		"key reused during deletion": testKeyReusedDuringDeletion,
 		"rejects":                    testRejects,
 		"outage of a table":          testOutageOfATable,
 		"stalled instance":           testStalledInstance,
@@ -129,6 +130,43 @@ func testOldKeys(t *testing.T, f *fixture) {
 
 	f.exec("UPDATE sqsgate_positions SET updated_at = now() - interval '15 days'")
 	awaitKeys(0)
+}
+
+func testKeyReusedDuringDeletion(t *testing.T, f *fixture) {
+	opts := f.options(orders, "one")
+	var hangs atomic.Bool
+	slow := opts
+	awake := make(chan struct{})
+	slow.Handler = func(ctx context.Context, tx pgx.Tx, batch []topicclient.Received) error {
+		if batch[0].Offset == 1 {
+			hangs.Store(true)
+			<-awake
+		}
+		return opts.Handler(ctx, tx, batch)
+	}
+	f.write(orders, 0, "a")
+	f.start(slow)
+	f.awaitCommits(opts)
+	f.exec("UPDATE sqsgate_deduplication SET written_at = written_at - interval '7 minutes'")
+	f.write(orders, 0, "a")
+	testcheck.Eventually(t, patience, "the handler hangs", hangs.Load)
+
+	awaitDeletions := func(condition string) {
+		testcheck.Eventually(t, patience, "the deletions have "+condition, func() (done bool) {
+			sql := "SELECT " + condition + " FROM pg_stat_activity WHERE state = 'active' AND query LIKE 'DELETE FROM sqsgate_deduplication%'"
+			testcheck.Must(t, f.pool.QueryRow(t.Context(), sql).Scan(&done))
+			return done
+		})
+	}
+	f.createTopic("/local/other", 1)
+	f.start(f.options("/local/other", "one")) // Each sink deletes the old keys of all.
+	awaitDeletions("count(*) FILTER (WHERE wait_event_type = 'Lock') > 0")
+	close(awake)
+	awaitDeletions("count(*) = 0")
+
+	f.write(orders, 0, "a")
+	f.awaitCommits(opts)
+	f.wantStored("one", "a a")
 }
 
 func testRejects(t *testing.T, f *fixture) {
