@@ -36,6 +36,7 @@ func TestSink(t *testing.T) {
 		"old keys":                   testOldKeys,
 		"key reused during deletion": testKeyReusedDuringDeletion,
 		"rejects":                    testRejects,
+		"no prepared statements":     func(t *testing.T, f *fixture) { testNoPreparedStatements(t, f, pg.URL) },
 		"outage of a table":          testOutageOfATable,
 		"stalled instance":           testStalledInstance,
 		"restore within a batch":     testRestoreWithinABatch,
@@ -167,6 +168,20 @@ func testKeyReusedDuringDeletion(t *testing.T, f *fixture) {
 	f.write(orders, 0, "a")
 	f.awaitCommits(opts)
 	f.wantStored("one", "a a")
+}
+
+// These modes are usual behind a connection pooler.
+func testNoPreparedStatements(t *testing.T, f *fixture, address string) {
+	f.write(orders, 0, "a", "bad", "a", "b")
+	for _, mode := range []string{"exec", "simple_protocol"} {
+		opts := f.options(orders, mode)
+		opts.Pool = f.connect(address + "&default_query_exec_mode=" + mode)
+		f.drain(opts)
+		f.wantStored(mode, "a b")
+		if _, bad, err := f.sink(opts).Retry(t.Context()); bad != 1 || err != nil {
+			t.Errorf("Retry: got %d bad messages and %v, want 1", bad, err)
+		}
+	}
 }
 
 func testRejects(t *testing.T, f *fixture) {
