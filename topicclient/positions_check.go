@@ -180,8 +180,7 @@ func (r *Reader) movePosition(ctx context.Context, partition int64, move func(co
 	}
 
 	to := stored
-	binds := stored.Next == 0 && unbound.Next > 0
-	if binds {
+	if stored.Next == 0 && unbound.Next > 0 {
 		to.Next = unbound.Next
 		to.WrittenAt = unbound.WrittenAt
 	}
@@ -189,7 +188,7 @@ func (r *Reader) movePosition(ctx context.Context, partition int64, move func(co
 	if err == nil && (to.Next != stored.Next || (to.Next > 0 && !to.WrittenAt.Equal(stored.WrittenAt))) {
 		err = r.positions.Store(ctx, stored, to)
 	}
-	if err == nil && binds {
+	if err == nil && unbound.Next > 0 && r.topicID != "" { // An earlier call may have failed between its two changes.
 		err = r.positions.Store(ctx, unbound, Position{Topic: r.topic, Consumer: r.consumer.Name, Partition: partition})
 	}
 	return to, err

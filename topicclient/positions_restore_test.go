@@ -222,6 +222,31 @@ func TestEachTopicOfAPathHasItsOwnPositions(t *testing.T) {
 	})
 }
 
+func TestPositionMovesToOneTopicDespiteAFailure(t *testing.T) {
+	t.Parallel()
+	runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
+		l := newLedger(map[int64]int64{0: 1})
+		e.write(0, "stored", "a")
+		opts := l.options()
+		var failed atomic.Bool
+		opts.Positions.Store = func(ctx context.Context, from, to topicclient.Position) error {
+			if to.TopicID == "" && !failed.Swap(true) {
+				return errSinkDown
+			}
+			return l.store(ctx, from, to)
+		}
+		r := e.open(opts)
+		testcheck.Must(t, r.Consume(e.within(time.Minute), topicclient.ConsumeOptions{Handler: l.handler(r)}))
+		e.close(r)
+
+		testcheck.Must(t, e.db.Topic().Drop(t.Context(), eventsTopic))
+		testcheck.Must(t, e.db.Topic().Create(t.Context(), eventsTopic, topicoptions.CreateWithConsumer(topictypes.Consumer{Name: "analytics"})))
+		e.write(0, "b", "c")
+		e.mustRun(l)
+		l.wantBodies(t, "a b c")
+	})
+}
+
 func TestPositionWithoutATimeGetsOne(t *testing.T) {
 	t.Parallel()
 	for _, expired := range []bool{false, true} {
