@@ -23,8 +23,9 @@ type Options struct {
 	// Reader says what to read. The Sink sets its Positions, and also uses its Logger.
 	Reader topicclient.ReaderOptions
 	// Handler stores a batch of one partition in tx, which the Sink commits. It runs for several partitions at once, and can
-	// get a message again after a rollback. If its error matches [IsBadRow] or [topicclient.ErrBadMessage], the Sink finds the
-	// bad message, and puts it into the table sqsgate_rejects. After any other error, it waits and tries again.
+	// get a message again after a rollback, so it must not change a body or attributes. If its error matches [IsBadRow] or
+	// [topicclient.ErrBadMessage], the Sink finds the bad message, and puts it into the table sqsgate_rejects. After any other
+	// error, it waits and tries again.
 	Handler func(ctx context.Context, tx pgx.Tx, batch []topicclient.Received) error
 	// Batch limits each batch. The defaults are 5,000 messages and 2 MiB, so that a backlog needs few transactions.
 	Batch topicclient.BatchOptions

@@ -36,6 +36,7 @@ func TestSink(t *testing.T) {
 		"old keys":                   testOldKeys,
 		"key reused during deletion": testKeyReusedDuringDeletion,
 		"rejects":                    testRejects,
+		"binary names":               testBinaryNames,
 		"no prepared statements":     func(t *testing.T, f *fixture) { testNoPreparedStatements(t, f, pg.URL) },
 		"outage of a table":          testOutageOfATable,
 		"stalled instance":           testStalledInstance,
@@ -168,6 +169,21 @@ func testKeyReusedDuringDeletion(t *testing.T, f *fixture) {
 	f.write(orders, 0, "a")
 	f.awaitCommits(opts)
 	f.wantStored("one", "a a")
+}
+
+// PostgreSQL's text can have neither a NUL nor invalid UTF-8.
+func testBinaryNames(_ *testing.T, f *fixture) {
+	for _, text := range []string{"\x00", "\xff"} {
+		record, err := codec.Encode(&codec.Message{
+			Body: []byte("bad"), GroupID: text, DeduplicationID: text, DelaySeconds: -1, PrivateDeduplication: true,
+			Attributes: []codec.Attribute{{Name: text, DataType: "String." + text, Value: []byte(text)}},
+		})
+		testcheck.Must(f.t, err)
+		record.Metadata = append(record.Metadata, codec.Item{Key: "\x00", Value: []byte(text)})
+		testserver.Write(f.t, f.Conn, orders, 0, "", record)
+	}
+	f.drain(f.options(orders, "one"))
+	f.want("SELECT message_offset::text FROM sqsgate_rejects ORDER BY id", "0 1")
 }
 
 // These modes are usual behind a connection pooler.
