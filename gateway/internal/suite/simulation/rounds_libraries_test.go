@@ -171,8 +171,15 @@ func (r *round) withReader(use func(*topicclient.Reader)) {
 	testcheck.Must(r.T, reader.Close(r.T.Context()))
 }
 
-// wantReadersRefused checks that no reader can take the messages of a queue on the YDB topic of jobs.
+// wantReadersRefused checks that no reader can take the messages of a queue on the YDB topic of jobs, and that no
+// receive can take the reader's.
 func (r *round) wantReadersRefused() {
+	if r.queues[r.reader] != nil {
+		if _, err := r.request("ReceiveMessage", object{"QueueUrl": r.reader}); !strings.Contains(fmt.Sprint(err), "does not exist") {
+			r.T.Errorf("a receive with the reader's consumer gets %v, want QueueDoesNotExist", err)
+		}
+	}
+
 	for _, q := range r.queuesOn(r.logs[r.jobs]) {
 		_, consumer, named := strings.Cut(q.name, "@")
 		if !named || q.name == r.reader {

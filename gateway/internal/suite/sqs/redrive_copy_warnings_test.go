@@ -50,8 +50,6 @@ func TestWarningsNameWhoElseGetsTheCopies(t *testing.T) {
 			s.AdminGet("dead/redrive-warnings?"+query, http.StatusBadRequest, nil)
 		}
 
-		// A lookup makes a queue of the reader's consumer, which does not stop the reader from getting the copies.
-		s.Call("GetQueueUrl", object{"QueueName": "orders@analytics"})
 		s.moveOne("")
 		s.WantDrained(s.billing, "paid")
 		s.wantReplayWarnings("all=true", warnsOfReader, warnsOfYounger)
