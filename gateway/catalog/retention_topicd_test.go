@@ -135,6 +135,32 @@ func TestRetentionFollowsTheLongestNeed(t *testing.T) {
 	})
 }
 
+// setWithoutEffect stores a YdbTopicRetentionSeconds of 5 while a reader prevents its effect, and drops the reader.
+func (s *server) setWithoutEffect(c *catalog.Catalog, q catalog.Queue) {
+	s.t.Helper()
+	s.alter(&Ydb_Topic.AlterTopicRequest{Path: q.Topic, AddConsumers: []*Ydb_Topic.Consumer{{Name: "ledger"}}})
+	s.set(c, q.Name, all, "5")
+	testcheck.Sleep(10 * time.Minute)
+	s.alter(&Ydb_Topic.AlterTopicRequest{Path: q.Topic, DropConsumers: []string{"ledger"}})
+}
+
+// A client repeats a request whose response is lost, and gateways that start together make the same declared change.
+func TestRepeatedRaiseShortensNothing(t *testing.T) {
+	withAndWithoutAvailability(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		q := s.createWith(c, "q", attributes{unread: "3600", all: "86400"})
+		s.setWithoutEffect(c, q)
+
+		for _, edit := range []catalog.Edit{{Set: attributes{unread: "7200"}}, {Set: attributes{all: "600"}, Declared: true}} {
+			for range 2 {
+				_, err := c.Update(s.ctx(), "q", func(catalog.Queue) (catalog.Edit, error) { return edit, nil })
+				testcheck.Must(t, err)
+				s.wantPeriod(q.Topic, 24*time.Hour)
+			}
+		}
+	})
+}
+
 func TestRetentionOfOtherConsumersIsNotLowered(t *testing.T) {
 	withAndWithoutAvailability(t, func(_ *testing.T, s *server) {
 		c, _ := s.gateway(nil)

@@ -30,14 +30,15 @@ type Edit struct {
 	Declared bool
 }
 
-// lowers returns which period the edit asks to lower. An unchanged period counts, so that a failed call can be repeated.
+// lowers returns which period the edit asks to lower. A value that equals the stored one may be a repeated increase.
 func (e Edit) lowers(stored map[string]string) lowering {
-	raises := func(name string) bool { return api.QueueInt(e.Set, name) > api.QueueInt(stored, name) }
+	isLower := func(name string) bool { return api.QueueInt(e.Set, name) < api.QueueInt(stored, name) }
 	_, setsAll := e.Set[attrTopicRetention]
+	_, setsUnread := e.Set[attrRetention]
 	switch {
-	case setsAll && (!e.Declared || stored[attrTopicRetention] == "" || !raises(attrTopicRetention)):
+	case setsAll && (!e.Declared || stored[attrTopicRetention] == "" || isLower(attrTopicRetention)):
 		return lowersAll
-	case e.Set[attrRetention] != "" && !raises(attrRetention):
+	case setsUnread && isLower(attrRetention):
 		return lowersUnread
 	}
 	return lowersNothing
