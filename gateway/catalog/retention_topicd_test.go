@@ -161,6 +161,28 @@ func TestRepeatedRaiseShortensNothing(t *testing.T) {
 	})
 }
 
+func TestOnlyALowerSubscriptionPeriodShortensTheRetention(t *testing.T) {
+	onProfiles(t, func(_ *testing.T, s *server) {
+		c, _ := s.gateway(func(o *catalog.Options) { o.RefreshInterval = 30 * time.Second })
+		topic := s.createWith(c, snsentry.Topic("t"), attributes{all: "86400"})
+		sub := s.createWith(c, snsentry.Subscription("t", "q"), attributes{unread: "3600"})
+		s.setWithoutEffect(c, topic)
+
+		s.set(c, sub.Name, unread, "7200")
+		s.wantPeriod(topic.Topic, 24*time.Hour)
+		s.createWith(c, snsentry.Subscription("t", "other"), attributes{unread: "60"})
+		testcheck.Sleep(10 * time.Minute) // The retention is checked again after a change.
+		s.wantPeriod(topic.Topic, 24*time.Hour)
+
+		// That check repeats a shortening that has failed.
+		s.once("AlterTopic", topic.Topic, topicd.Fault{Status: Ydb.StatusIds_UNAUTHORIZED})
+		testcheck.Must(s.t, c.SNS().DeleteIncarnation(s.ctx(), sub))
+		s.wantPeriod(topic.Topic, 24*time.Hour)
+		testcheck.Sleep(10 * time.Minute)
+		s.wantPeriod(topic.Topic, time.Hour+time.Minute)
+	}, topicd.Profile251)
+}
+
 func TestRetentionOfOtherConsumersIsNotLowered(t *testing.T) {
 	withAndWithoutAvailability(t, func(_ *testing.T, s *server) {
 		c, _ := s.gateway(nil)
