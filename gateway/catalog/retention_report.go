@@ -78,10 +78,13 @@ func (c *Catalog) TopicRetentionAfter(ctx context.Context, q *Queue, set map[str
 	e.Attributes = replica.Merged(q.Attributes, set, nil)
 	own := c.retainer.needAfterSet(e, false)
 	p, err := c.retainer.planFor(t, e, own)
-	if ydb.SupportsAvailability(t) || !q.OnOwnTopic() { // Another application's topic need not show what the server supports.
+	asked := Edit{Set: set}.lowers(q.Attributes)
+
+	// Another application's topic need not show what the server supports, so assume the case that shortens more.
+	if ydb.SupportsAvailability(t) || (!q.OnOwnTopic() && asked == lowersAll) {
 		p.assume(p.longerAvailability(q.Consumer))
 	}
-	period, reason = p.shortened(own, Edit{Set: set}.lowers(q.Attributes))
+	period, reason = p.shortened(own, asked)
 	if queue := c.retainer.dependentQueue(p, e); queue != "" && period < p.period() {
 		return p.period(), "the queue " + queue + " has no " + attrRetention + ", and could lose old messages", err
 	}

@@ -183,6 +183,19 @@ func TestOnlyALowerSubscriptionPeriodShortensTheRetention(t *testing.T) {
 	}, topicd.Profile251)
 }
 
+func TestShorteningOfAForeignTopicIsPredicted(t *testing.T) {
+	withAndWithoutAvailability(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		s.createTopic("/local/theirs")
+		q := s.createWith(c, "theirs", attributes{unread: "86400", all: "5400"})
+
+		predicted, _, err := c.TopicRetentionAfter(s.ctx(), &q, attributes{unread: "60"})
+		testcheck.Must(t, err)
+		s.set(c, q.Name, unread, "60")
+		s.wantPeriod(q.Topic, predicted)
+	})
+}
+
 func TestRetentionOfOtherConsumersIsNotLowered(t *testing.T) {
 	withAndWithoutAvailability(t, func(_ *testing.T, s *server) {
 		c, _ := s.gateway(nil)
