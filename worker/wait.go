@@ -84,6 +84,9 @@ func (w *Worker) pauseLocked(ctx context.Context, j *job) (waits bool) {
 			d.job, d.run = nil, nil // They would keep the whole batch in memory.
 		}
 		j.runs[i] = r[:first]
+		for _, d := range j.runs[i] {
+			d.run = j.runs[i]
+		}
 		if first == 0 { // Otherwise the delete of its predecessors makes it ready.
 			s.paused = append(s.paused, r[0])
 		}

@@ -317,3 +317,26 @@ func TestWaitHoldsUpOnlyItsOwnGroupOfABulk(t *testing.T) {
 		}
 	})
 }
+
+// The lease of the finished message is lost when the waiting ones have already left the group.
+func TestLostLeaseBeforeWaitingMessagesBlocksNothing(t *testing.T) {
+	stubCase(t, "BatchHandler", func(t *testing.T, s *stack, c *stub) {
+		c.onAttributes = fixedAttributes(map[string]string{"FifoQueue": "true"})
+		c.onChange = func(int, int32) string {
+			testcheck.Sleep(time.Until(c.begin.Add(19 * time.Second)))
+			return "ReceiptHandleIsInvalid"
+		}
+		c.deliver(1, "a", "b", "c")
+		r := s.run(worker.Options{
+			Client: c, QueueURL: stubURL + ".fifo", Visibility: 30 * time.Second,
+			BatchHandler: func(context.Context, []worker.Message) (int, worker.Outcome) {
+				testcheck.Sleep(16 * time.Second)
+				return 1, worker.Wait(errDown)
+			},
+		})
+		testcheck.Sleep(17 * time.Second)
+
+		testcheck.Must(t, r.end())
+		r.expectMetric("leases_lost_total", 1)
+	})
+}
