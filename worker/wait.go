@@ -11,6 +11,7 @@ import (
 
 // After [Wait], a head leaves its handler, and pauses with its lease. Each successful call resumes some paused heads. A round
 // without a success makes one call. If that goes on, this process may be at fault, so it gives its messages back.
+// Any outcome other than Wait has that effect of a success, or bad messages could take up every round.
 
 const (
 	round = time.Second
@@ -48,7 +49,7 @@ type waits struct {
 	logged  time.Time
 
 	succeeded time.Time // when the call of the last success began
-	quiet     int       // rounds that have begun since then
+	quiet     int       // rounds that have begun since the last outcome other than Wait
 	failures  int       // messages that have begun to wait since then
 
 	undoes  bool      // the server has accepted the last undo
@@ -66,10 +67,11 @@ func (w *Worker) pauseLocked(ctx context.Context, j *job) (waits bool) {
 	s.resumed = slices.DeleteFunc(s.resumed, func(d *delivery) bool { return d.job == j })
 	mustReturn := w.receivesEnded.Load() || slices.ContainsFunc(j.batch, isLost)
 
-	succeeded := false
+	succeeded, decided := false, false
 	for i, r := range j.runs {
 		first := slices.IndexFunc(r, func(d *delivery) bool { return !d.outcome.deletes() })
 		succeeded = succeeded || first != 0
+		decided = decided || r[0].outcome.kind != kindWait
 		if first < 0 || r[first].outcome.kind != kindWait {
 			continue
 		}
@@ -95,6 +97,8 @@ func (w *Worker) pauseLocked(ctx context.Context, j *job) (waits bool) {
 
 	if succeeded {
 		s.succeeded = j.started
+	}
+	if decided {
 		s.quiet, s.failures = 0, 0
 		s.burst = 0
 		w.resumeLocked(false)

@@ -340,3 +340,26 @@ func TestLostLeaseBeforeWaitingMessagesBlocksNothing(t *testing.T) {
 		r.expectMetric("leases_lost_total", 1)
 	})
 }
+
+// After the outage, the Worker finds a bad message in every round.
+func TestRetriedMessagesDoNotProlongAnOutage(t *testing.T) {
+	bubble(t, func(t *testing.T, s *stack) {
+		url := s.create("q", nil)
+		s.sendJobs(url, 3)
+		db := new(database)
+		s.run(worker.Options{QueueURL: url, Wait: time.Second, Handler: func(ctx context.Context, m worker.Message) worker.Outcome {
+			if m.Body == "bad" {
+				return worker.RetryAfter(time.Second)
+			}
+			return db.store(ctx, []worker.Message{m})
+		}})
+		testcheck.Sleep(5 * time.Second)
+		s.send(url, "bad", "bad")
+		db.up.Store(true)
+		testcheck.Sleep(15 * time.Second)
+
+		if stored := len(db.messages()); stored != 3 {
+			t.Errorf("%d messages were stored after the repair, want 3", stored)
+		}
+	})
+}
