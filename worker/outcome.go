@@ -58,7 +58,7 @@ func Ack() Outcome { return Outcome{kind: kindAck} }
 // message and the order of its FIFO group, and calls the handler again. That uses up no attempt, and holds up
 // no other group. It also applies after Options.HandlerTimeout, because a dependency can hang.
 //
-// While other calls succeed, the pauses grow from 0.1 to 10 seconds, and the retries get at most half of the handlers.
+// While other calls succeed, the pauses grow from 0.1 to 10 seconds, and the retries leave half of the handlers to new messages.
 // While all return Wait, the Worker retries one message per second. On sqsgate, it then also receives only one per second,
 // and after ten seconds gives its messages back uncounted, so that other Workers get them. In its first hour,
 // a message that fails beside successes is offered to them every five minutes.

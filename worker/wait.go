@@ -177,6 +177,9 @@ func (w *Worker) resumeLocked(onlyOne bool) {
 	s, limit := &w.waits, w.batchLimit()
 	now := time.Now()
 	room := max(w.opts.Concurrency/2, 1) * limit.messages
+	if !s.undoes && !w.shape.pools { // Each paused head keeps a handler idle anyway.
+		room = w.opts.Concurrency
+	}
 	for _, d := range s.resumed {
 		room -= d.load(limit).messages
 	}

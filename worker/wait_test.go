@@ -363,3 +363,26 @@ func TestRetriedMessagesDoNotProlongAnOutage(t *testing.T) {
 		}
 	})
 }
+
+// The waiting messages keep the other handlers idle there.
+func TestWithoutUndoLongJobsResumeInAllHandlers(t *testing.T) {
+	bubble(t, func(_ *testing.T, s *stack) {
+		url := s.create("q", nil)
+		s.sendJobs(url, 4)
+		db := new(database)
+		o := worker.Options{Client: withoutUndo{s.client}, QueueURL: url, Concurrency: 4}
+		o.Handler = func(context.Context, worker.Message) worker.Outcome {
+			if !db.up.Load() {
+				return worker.Wait(errDown)
+			}
+			testcheck.Sleep(20 * time.Second)
+			return worker.Ack()
+		}
+		s.run(o)
+		testcheck.Sleep(3 * time.Second)
+		db.up.Store(true)
+		testcheck.Sleep(30 * time.Second)
+
+		s.expect(url, "0", "0")
+	})
+}
