@@ -60,8 +60,8 @@ func Ack() Outcome { return Outcome{kind: kindAck} }
 //
 // While other calls succeed, the pauses grow from 0.1 to 10 seconds, and the retries leave half of the handlers to new messages.
 // While all return Wait, the Worker retries one message per second. On sqsgate, it then also receives only one per second,
-// and after ten seconds gives its messages back uncounted, so that other Workers get them. In its first hour,
-// a message that fails beside successes is offered to them every five minutes.
+// and once it finds none, gives those that have waited ten seconds back uncounted, so that other Workers get them.
+// In its first hour, a message that fails beside successes is offered to them every five minutes.
 //
 // Beyond 2,000 waiting messages or 64 MiB, and on servers that cannot undo a receive, each call whose messages wait counts
 // towards Options.Concurrency. On those servers, a shutdown costs the messages an attempt. A crash always does,
