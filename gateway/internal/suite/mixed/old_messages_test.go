@@ -155,6 +155,23 @@ func TestOnlyAPeriodThatSomeoneHasSetExpiresMessages(t *testing.T) {
 	}
 }
 
+// Before YDB 25.4, only a stored period keeps messages for longer than the topic's day.
+func TestCreateQueueStoresTheDefaultPeriodThatItNames(t *testing.T) {
+	t.Parallel()
+	old := teststack.Options{Profile: topicd.Profile244, Log: new(testcheck.Log)}
+	teststack.Run(t, old, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/q", 1, teststack.DefaultConsumer)
+		s.CreateQueue("q", nil)
+		s.CreateQueue("q", object{period: "86400"}) // The queue reports that period.
+		s.WantStoredAttribute("q", period, "")
+		wantTopicPeriod(s, day)
+
+		s.CreateQueue("q", object{period: defaultPeriod})
+		s.WantStoredAttribute("q", period, defaultPeriod)
+		wantTopicPeriod(s, 4*day+time.Hour)
+	})
+}
+
 func TestDefaultPeriodExpiresMessagesOnAGatewaysTopic(t *testing.T) {
 	t.Parallel()
 	runInThePast(t, func(t *testing.T, app *pastApplication) {
