@@ -63,13 +63,23 @@ func (r *resolver) resolve(ctx context.Context, name string) (replica.Entry, err
 		return e, nil
 	}
 
+	if !ok {
+		e, err = r.creator.adopt(ctx, name, topic, consumer)
+	}
+	if errors.Is(err, ErrOnlyConsumer) { // Another gateway may have just recorded the queue, and then added that consumer.
+		if err := r.log.SharedCatchUp(ctx); err != nil {
+			return replica.Entry{}, fmt.Errorf("getting queue %s: %w", name, err)
+		}
+		if e, ok = r.log.Entry(name); ok && e.Bound {
+			return e, nil
+		}
+	}
+
 	if ok {
 		// The queue is in the catalog log, but its creation is unfinished, so complete it here.
 		if e, err = r.creator.provision(ctx, e); errors.Is(err, ErrDatabaseLimit) {
 			err = ErrNotFound // it was rolled back
 		}
-	} else {
-		e, err = r.creator.adopt(ctx, name, topic, consumer)
 	}
 	if err != nil {
 		return replica.Entry{}, fmt.Errorf("getting queue %s: %w", name, err)

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
@@ -16,6 +18,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/console"
 	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/testing/teststack"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -70,6 +73,26 @@ func TestOnlyCreateQueueMakesAQueueOfAConsumer(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTwoGatewaysAddOneConsumerAutomatically(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		opts := teststack.Options{SharedServer: testserver.Start(t, topicd.Options{}), Catalog: teststack.AutoCreateConsumers}
+		s := teststack.New(t, opts)
+		other := teststack.New(t, opts)
+		testcheck.Elapse(time.Second)
+		s.CreateYDBTopic("/local/q", 1)
+
+		var overtaken atomic.Bool
+		defer s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if p.Method == "DescribeTopic" && p.Path == "/local/q" && !overtaken.Swap(true) {
+				other.Call("GetQueueUrl", object{"QueueName": "q@shop"})
+			}
+			return topicd.Fault{}
+		})()
+		s.Call("GetQueueUrl", object{"QueueName": "q@shop"})
+	})
 }
 
 func TestQueueOnAConsumerGetsItsAttributesAndTags(t *testing.T) {
