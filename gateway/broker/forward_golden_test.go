@@ -140,6 +140,7 @@ func goldenExchanges() []exchange {
 		{"incomplete ranking", operation{kind: opPeek, peek: ranking}, outcome{peeked: &Page{Incomplete: true, Counted: true}}},
 		{"search", operation{kind: opPeek, peek: search}, outcome{peeked: page}},
 		{"search with its cost", operation{kind: opPeek, peek: search}, outcome{peeked: &Page{Scanned: 1, Bytes: 2}}},
+		{"search with unreadable bodies", operation{kind: opPeek, peek: search}, outcome{peeked: &Page{Unreadable: []consumer.Position{{Partition: 1, Offset: 2}}}}},
 		{"report", operation{kind: opReport, target: 5}, outcome{report: report}},
 		{"report of progress", operation{kind: opReport}, outcome{report: &topics.Report{Progress: progress}}},
 		{"report on one subscription", operation{kind: opReport, only: 5}, outcome{report: &topics.Report{Progress: progress}}},
