@@ -51,11 +51,13 @@ func processWirings() []wiring {
 	return []wiring{
 		{flags: "--log-level=debug", build: supervised, want: fields{"debug": true}},
 		{flags: "--log-format=json", build: supervised, want: fields{"handler": "*slog.JSONHandler"}},
-		{flags: "--config=$DIR/queues.yaml", key: "config queues", want: fields{"server.declarer.periods.orders.value": 600}},
+		{flags: "--config=$DIR/queues.yaml", key: "config queues", want: fields{
+			"server.declarer.opts.Queues": "[{orders map[MessageRetentionPeriod:600] map[team:shop]}]",
+		}},
 		{flags: "--definitions=$DIR/queues.yaml", want: fields{
-			"server.declarer.periods.orders.value": 600,
-			"declared":                             "[{orders map[MessageRetentionPeriod:600] map[team:shop]}]",
-			"server.opts.Declarations":             "[{orders map[MessageRetentionPeriod:600] map[team:shop]}]",
+			"server.declarer.opts.Queues": "[{orders map[MessageRetentionPeriod:600] map[team:shop]}]",
+			"declared":                    "[{orders map[MessageRetentionPeriod:600] map[team:shop]}]",
+			"server.opts.Declarations":    "[{orders map[MessageRetentionPeriod:600] map[team:shop]}]",
 		}},
 		{flags: "--otlp-endpoint=http://$WEB", want: fields{
 			"tracer.exporter.collector": "$WEB",
@@ -315,7 +317,6 @@ func securityWirings() []wiring {
 			"server.guard.callers.use.TEAM.limits.RequestsPerSecond": 5,
 			"server.guard.callers.use.TEAM.limits.RequestBytes":      9 << 20,
 			"server.guard.callers.use.TEAM.limits.Queues":            6,
-			"catalog.resolver.restricted":                            true,
 		}},
 		{flags: "--auth-keys-file=$DIR/keys-file.yaml", base: withKeys, want: fields{
 			"server.guard.callers.use.FILE.limits.Queues": 7,
