@@ -123,7 +123,7 @@ func TestAttributesWire(t *testing.T) {
 		t.Errorf("attributesSize = %d, want %d", n, len(want))
 	}
 	// Unknown fields of two wire types are skipped.
-	got, err := decodeAttributes([]byte("\x18\x05" + want + "\x7a\x01x"), nil)
+	got, err := decodeAttributes([]byte("\x18\x05"+want+"\x7a\x01x"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

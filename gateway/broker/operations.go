@@ -15,7 +15,6 @@ const returnTimeout = 5 * time.Second
 // Receive returns messages and starts their visibility timeouts. The caller passes them to
 // Consumer.Free once it has encoded them.
 func (b *Broker) Receive(ctx context.Context, q *Queue, r consumer.ReceiveRequest) ([]consumer.Received, error) {
-
 	// DecodeBodies may have to undo the receive of any message but the first. That must happen before its visibility
 	// timeout ends, or the message can be dead-lettered although no client has seen it. Without a dead-letter queue, the
 	// limit would do more harm than a receive count that is too high: a message that is not deleted would hide all others.
