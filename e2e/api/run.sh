@@ -43,5 +43,6 @@ compare() {
 compare publisher '^- '
 compare worker '^- '
 compare topicclient '^- ' '^- (ReaderOptions\.Added|Consumer\.Added|Received\.MaySkip): removed$|^- Positions\.(Load|Store): changed from '
+compare topicclient/pgsink '^- '
 compare codec "^- [(*]*($shown)[).:]"
 exit $status
