@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # What .ci/run and .ci/release-check share: the installation of Debian's packages, and the timing of steps.
-# A failed step does not end the run. At the end, the script lists the skipped tests with their reasons, and each step
-# with its wall time and CPU time. It fails if any step has failed.
+# The first failure ends the run. At the end, the script lists the skipped tests with their reasons, and each step
+# with its wall time and CPU time.
 
 as_root=$([ "$(id -u)" = 0 ] || echo sudo)
 
@@ -76,17 +76,12 @@ start() {
 	set +m
 }
 
-# step runs a command and waits for it. The shell handles a signal at once only while it is in wait.
+# step runs a command, and ends the run if it or a background step has failed. The shell handles a signal at once only while it is in wait.
 step() {
 	start timed "$@"
 	foreground=$!
 	wait "$foreground"
 	foreground=
-}
-
-# step_or_exit is for a step that all later ones need.
-step_or_exit() {
-	step "$@"
 	! has_failed || exit 1
 }
 
