@@ -305,7 +305,7 @@ func testStalledInstance(t *testing.T, f *fixture) {
 	if err := <-late; err == nil {
 		t.Error("the stalled instance has committed")
 	}
-	<-ended
+	_ = <-ended // Its Reader was closed, so any result is right.
 	f.wantStored("one", "a b")
 }
 

@@ -72,7 +72,7 @@ func (s *Server) createDirectory() {
 		return
 	}
 
-	dir, err := os.MkdirTemp("/tmp", "sqsgate-postgres-") //nolint:usetesting // Another user cannot enter root's t.TempDir.
+	dir, err := os.MkdirTemp("/tmp", "sqsgate-postgres-") // Another user cannot enter root's t.TempDir.
 	testcheck.Must(s.t, err)
 	s.t.Cleanup(func() { testcheck.Must(s.t, os.RemoveAll(dir)) })
 	testcheck.Must(s.t, os.Chown(dir, nobodyID, nobodyID))

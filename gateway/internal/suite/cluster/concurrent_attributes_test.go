@@ -11,7 +11,6 @@ import (
 
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
-	"sqsgate/topicd"
 )
 
 // atTwoGateways runs a test with enough latency that concurrent requests read the same attributes.
@@ -88,17 +87,6 @@ func TestConcurrentChangesOfATopicPolicyLoseNoStatement(t *testing.T) {
 		testcheck.Must(t, err)
 		wantStatements(t, topic.Attributes["Policy"], "One", "Two")
 	})
-}
-
-// pauseOnce calls f before the first request of a method for a path.
-func pauseOnce(method, path string, f func()) func(topicd.Passing) topicd.Fault {
-	var seen atomic.Bool
-	return func(p topicd.Passing) topicd.Fault {
-		if p.Method == method && p.Path == path && !seen.Swap(true) {
-			f()
-		}
-		return topicd.Fault{}
-	}
 }
 
 func TestBusyGatewayDoesNotStarveAnothersChanges(t *testing.T) {

@@ -89,7 +89,7 @@ func TestConnectedReaderIsNotChanged(t *testing.T) {
 
 func TestQueuesAreNotReaders(t *testing.T) {
 	t.Parallel()
-	runSplitQueue(t, "", func(t *testing.T, l *splitQueue) {
+	runSplitQueue(t, "", func(_ *testing.T, l *splitQueue) {
 		l.a.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: ledgerTopic, AddConsumers: []*Ydb_Topic.Consumer{{Name: "adopted"}}})
 		l.a.CreateQueue(ledgerQueue+"@adopted", object{"FifoQueue": "true"})
 		l.a.CreateQueue(ledgerQueue+"@created", object{"FifoQueue": "true"})
