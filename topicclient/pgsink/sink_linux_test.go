@@ -305,7 +305,7 @@ func testStalledInstance(t *testing.T, f *fixture) {
 	if err := <-late; err == nil {
 		t.Error("the stalled instance has committed")
 	}
-	_ = <-ended // Its Reader was closed, so any result is right.
+	t.Log("the stalled instance has ended with the error", <-ended) // Its Reader was closed, so any result is right.
 	f.wantStored("one", "a b")
 }
 
