@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"fmt"
+	"os"
 	"sync"
 	"time"
 
@@ -84,7 +85,7 @@ func (r *run) cut(now time.Time) {
 
 func (r *run) processes() (client, server series.Process) {
 	client = series.Process{CPU: process.OwnCPU(), Known: true}
-	client.Resident, _ = process.Resident(process.Own())
+	client.Resident, _ = process.Resident(os.Getpid())
 	if pid := r.options.ServerPID(); pid != 0 {
 		server.CPU, server.Known = process.CPU(pid)
 		server.Resident, _ = process.Resident(pid)

@@ -118,13 +118,10 @@ func (w *worker) sent(due time.Time, err error, rejected []sqs.Rejection) {
 	w.owed += ok
 	w.meter.done(callSend, due, now, ok)
 	if o := &w.run.options; o.Scenario == HotKey && ok > 0 {
-		w.meter.done(either(o.hot(w.ids[0]), callHotSend, callColdSend), due, now, ok)
+		class := callColdSend
+		if o.hot(w.ids[0]) {
+			class = callHotSend
+		}
+		w.meter.done(class, due, now, ok)
 	}
-}
-
-func either(first bool, a, b call) call {
-	if first {
-		return a
-	}
-	return b
 }

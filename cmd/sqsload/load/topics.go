@@ -34,6 +34,7 @@ type Topics interface {
 	Writer(ctx context.Context, queue, codec string) (TopicWriter, error)
 	// AddConsumer adds a consumer that gets every message written from now on.
 	AddConsumer(ctx context.Context, queue, consumer string) error
+	DropConsumers(ctx context.Context, queue string, consumers []string) error
 	Reader(ctx context.Context, queue, consumer string) (TopicReader, error)
 }
 

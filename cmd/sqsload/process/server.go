@@ -13,8 +13,6 @@ import (
 	"sync"
 	"syscall"
 	"time"
-
-	"sqsgate/internal/retry"
 )
 
 const (
@@ -92,18 +90,6 @@ func (s *Server) startAgain(ctx context.Context) error {
 		return fmt.Errorf("restarting the server: %w", err)
 	}
 	return nil
-}
-
-// Pause stops the server's process for a time, as a stalled machine would.
-func (s *Server) Pause(ctx context.Context, d time.Duration) error {
-	if err := s.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		return fmt.Errorf("pausing the server: %w", err)
-	}
-	retry.Wait(ctx, d, nil)
-	if err := s.cmd.Process.Signal(syscall.SIGCONT); err != nil {
-		return fmt.Errorf("resuming the server: %w", err)
-	}
-	return ctx.Err()
 }
 
 // ReplaceFlag replaces a flag of the server, from its next restart on.

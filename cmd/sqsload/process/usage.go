@@ -82,6 +82,3 @@ func OS() string {
 	}
 	return name
 }
-
-// Own returns the ID of this process.
-func Own() int { return os.Getpid() }

@@ -16,11 +16,8 @@ type Topic struct {
 	prefix string // of a Publish request, up to the message
 }
 
-// CreateTopic creates an SNS topic, or returns an existing one.
-func (c *Conn) CreateTopic(name string) (Topic, error) { return c.CreateTopicWith(name, nil) }
-
-// CreateTopicWith creates an SNS topic that has these attributes.
-func (c *Conn) CreateTopicWith(name string, attributes map[string]string) (Topic, error) {
+// CreateTopic creates an SNS topic that has these attributes, or returns an existing one.
+func (c *Conn) CreateTopic(name string, attributes map[string]string) (Topic, error) {
 	parameters := url.Values{"Name": {name}}
 	for i, key := range slices.Sorted(maps.Keys(attributes)) {
 		entry := "Attributes.entry." + strconv.Itoa(i+1)

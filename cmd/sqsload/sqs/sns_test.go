@@ -8,7 +8,7 @@ import (
 func TestPublish(t *testing.T) {
 	x := &exchange{response: `<CreateTopicResponse><CreateTopicResult><TopicArn>arn:t</TopicArn></CreateTopicResult></CreateTopicResponse>`}
 	c := serve(t, x)
-	topic, err := c.CreateTopic("t")
+	topic, err := c.CreateTopic("t", nil)
 	if err != nil || topic.ARN != "arn:t" {
 		t.Fatalf("CreateTopic = %+v, %v", topic, err)
 	}

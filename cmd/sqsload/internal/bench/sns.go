@@ -96,7 +96,7 @@ func (r *fanOutRun) create(conn *sqs.Conn) error {
 		r.send = func(conn *sqs.Conn, body []byte) error { return conn.Send(r.queues[0], sqs.Outgoing{Body: body}) }
 		return nil
 	}
-	topic, err := conn.CreateTopic("fan-out")
+	topic, err := conn.CreateTopic("fan-out", nil)
 	for i := 0; err == nil && i < len(r.queues); i++ {
 		err = conn.Subscribe(topic, r.queues[i])
 	}

@@ -41,7 +41,7 @@ func line(s series.Snapshot) string {
 			fmt.Fprintf(&b, "  %s %.0f/s p99 %.1f ms", kind, float64(c.Messages)/since, c.P99MS)
 		}
 	}
-	if active := Active(p); active > 0 {
+	if active := p.ActivePartitions(); active > 0 {
 		fmt.Fprintf(&b, "  partitions %d", active)
 	}
 	var errors int64
@@ -51,6 +51,3 @@ func line(s series.Snapshot) string {
 	fmt.Fprintf(&b, "  backlog %d  errors %d  load %.1f", p.Backlog, errors, process.LoadAverage())
 	return b.String()
 }
-
-// Active counts the partitions that accept writes.
-func Active(p series.Point) (active int) { return p.ActivePartitions() }

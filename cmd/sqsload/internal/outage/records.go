@@ -39,7 +39,7 @@ func subscribeTo(conn *sqs.Conn, source string) (sqs.Queue, error) {
 		return queue, err
 	}
 
-	fanOut, err := conn.CreateTopicWith(source+"-fan-out", map[string]string{"YdbTopic": source})
+	fanOut, err := conn.CreateTopic(source+"-fan-out", map[string]string{"YdbTopic": source})
 	if err != nil {
 		return queue, err
 	}
