@@ -66,7 +66,7 @@ func (c *compareCommand) Run(ctx context.Context, console *cli.Streams) (err err
 				return fmt.Errorf("%s: %w", side.name, startErr)
 			}
 			defer func() { err = errors.Join(err, server.Close()) }()
-			url = server.Endpoint()
+			url = server.Endpoint().String()
 			pid = server.PID
 		}
 		if secure {

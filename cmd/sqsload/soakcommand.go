@@ -41,10 +41,7 @@ func (c *soakCommand) Run(ctx context.Context, s *cli.Streams) error {
 		return err
 	}
 	return c.Observe(ctx, func(server *process.Server, topics *topic.Connection) error {
-		o, err := c.Options(server)
-		if err != nil {
-			return err
-		}
+		o := c.Options(server)
 		o.Scenario = load.Soak
 		o.Duration = c.Duration
 		o.Rate = c.Rate

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"sqsgate/cmd/sqsload/sqs"
 )
 
 const (
@@ -26,12 +28,13 @@ const InMemory = "--in-memory"
 
 // Server is a gateway, a topic server or both, on free ports and an empty data directory of its own.
 type Server struct {
-	binary string
-	topicd bool   // it is only a topic server
-	ydb    string // the address of its topic server, if it is only a gateway
-	flags  []string
-	dir    string
-	ready  struct{ SQS, Admin, Topic string }
+	binary   string
+	topicd   bool   // it is only a topic server
+	ydb      string // the address of its topic server, if it is only a gateway
+	flags    []string
+	dir      string
+	ready    struct{ SQS, Admin, Topic string }
+	endpoint sqs.Endpoint // unset if it is only a topic server
 
 	mu     sync.Mutex // guards cmd and exited, which a restart replaces
 	cmd    *exec.Cmd
@@ -99,14 +102,14 @@ func (s *Server) ReplaceFlag(old, replacement string) {
 }
 
 // start runs the server on these addresses and waits until it serves.
-func (s *Server) start(ctx context.Context, sqs, topic, admin string) error {
+func (s *Server) start(ctx context.Context, listen, topic, admin string) error {
 	log, err := os.OpenFile(filepath.Join(s.dir, "log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = log.Close() }() // the child has its own descriptor
 	ready := filepath.Join(s.dir, "ready.json")
-	command := []string{"serve", "--listen=" + sqs, "--admin-listen=" + admin}
+	command := []string{"serve", "--listen=" + listen, "--admin-listen=" + admin}
 	storage := []string{"--topic-listen=" + topic, "--data-dir=" + filepath.Join(s.dir, "data")}
 	switch {
 	case s.topicd:
@@ -149,7 +152,10 @@ func (s *Server) await(ctx context.Context, file string) error {
 			if err := json.Unmarshal(data, &s.ready); err != nil {
 				return fmt.Errorf("reading the ready file: %w", err)
 			}
-			return nil
+			if !s.topicd {
+				s.endpoint, err = sqs.ParseEndpoint("http://"+s.ready.SQS, false)
+			}
+			return err
 		}
 		select {
 		case <-tick.C:
@@ -169,8 +175,8 @@ func (s *Server) log() string {
 	return string(bytes.TrimSpace(data[max(0, len(data)-logTail):]))
 }
 
-// Endpoint is the URL of the SQS API.
-func (s *Server) Endpoint() string { return "http://" + s.ready.SQS }
+// Endpoint is the address of the SQS API.
+func (s *Server) Endpoint() sqs.Endpoint { return s.endpoint }
 
 // TopicDSN is the address of the Topic API, with the database.
 func (s *Server) TopicDSN() string { return "grpc://" + s.ready.Topic + "/local" }

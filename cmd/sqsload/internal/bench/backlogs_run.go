@@ -14,7 +14,6 @@ import (
 	"sqsgate/cmd/sqsload/internal/outage"
 	"sqsgate/cmd/sqsload/internal/topic"
 	"sqsgate/cmd/sqsload/process"
-	"sqsgate/cmd/sqsload/sqs"
 	"sqsgate/internal/ydb"
 )
 
@@ -52,10 +51,7 @@ func (c *Command) measureBacklogs(ctx context.Context, w backlogsWorkload) (run 
 	}
 	defer func() { err = errors.Join(err, servers.close()) }()
 
-	endpoint, err := sqs.ParseEndpoint(servers.gateway.Endpoint(), false)
-	if err != nil {
-		return run, err
-	}
+	endpoint := servers.gateway.Endpoint()
 	backlogs, err := outage.Fill(ctx, endpoint, w.Shape)
 	if err != nil {
 		return run, err
@@ -146,10 +142,7 @@ func (s *backlogsServers) close() error {
 }
 
 func (c *Command) workOnBacklogs(ctx context.Context, s *backlogsServers, backlogs *outage.Backlogs) (run backlogsRun, err error) {
-	endpoint, err := sqs.ParseEndpoint(s.gateway.Endpoint(), false)
-	if err != nil {
-		return run, err
-	}
+	endpoint := s.gateway.Endpoint()
 	before, err := s.bytesRead(ctx)
 	if err != nil {
 		return run, err

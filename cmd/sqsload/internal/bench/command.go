@@ -245,10 +245,7 @@ func (c *Command) profile(ctx context.Context, s *cli.Streams, server *process.S
 // memory fills a queue and reads the server's resident memory.
 func (c *Command) memory(ctx context.Context, s *cli.Streams, b *report.Bench) error {
 	return c.withServer(ctx, func(server *process.Server) error {
-		o, err := c.Options(server)
-		if err != nil {
-			return err
-		}
+		o := c.Options(server)
 		o.Scenario = load.SendBatch
 		o.Duration = time.Hour
 		o.Messages = c.Messages

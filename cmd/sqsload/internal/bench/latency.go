@@ -30,13 +30,13 @@ func latencyFlag(latency time.Duration) string { return "--topicd-latency=" + la
 
 // shortOptions returns the options of a load whose rate is set by the latency. Such a rate varies
 // little, so the run is shorter than others and is not repeated.
-func (c *Command) shortOptions(server *process.Server, scenario load.Scenario, connections int) (load.Options, error) {
-	o, err := c.Options(server)
+func (c *Command) shortOptions(server *process.Server, scenario load.Scenario, connections int) load.Options {
+	o := c.Options(server)
 	o.Scenario = scenario
 	o.Connections = connections
 	o.Warmup = c.Warmup / 2
 	o.Duration = c.Duration / 4
-	return o, err
+	return o
 }
 
 // distance measures the throughput of one queue at several latencies. It compares it with the rate if every call took one
@@ -63,10 +63,7 @@ func (c *Command) distance(ctx context.Context, s *cli.Streams, b *report.Bench)
 func (c *Command) distantRun(ctx context.Context, s *cli.Streams, server *process.Server, latency time.Duration,
 	scenario load.Scenario, connections int, b *report.Bench,
 ) error {
-	o, err := c.shortOptions(server, scenario, connections)
-	if err != nil {
-		return err
-	}
+	o := c.shortOptions(server, scenario, connections)
 	r, err := c.Load(ctx, s, o)
 	if err != nil {
 		return err
@@ -87,10 +84,7 @@ func (c *Command) roundTrips(ctx context.Context, s *cli.Streams, b *report.Benc
 		b.RoundTrips = append(b.RoundTrips, report.RoundTrips{Operation: operation, LatencyMS: latency, Measured: ms / latency, Target: target})
 	}
 	return c.withServer(ctx, func(server *process.Server) error {
-		o, err := c.shortOptions(server, load.Cycle, roundTripConnections)
-		if err != nil {
-			return err
-		}
+		o := c.shortOptions(server, load.Cycle, roundTripConnections)
 		r, err := c.Load(ctx, s, o)
 		if err != nil {
 			return err

@@ -25,7 +25,8 @@ const (
 // needs the cores.
 func measureMillion(ctx context.Context, server *process.Server, served func()) (report.Quota, error) {
 	o := backlog.StallOptions{Shape: noisyTenant(millionMessages), BodyBytes: millionBodyBytes, PassLimit: 2 * anyWait}
-	stall, err := fillStall(ctx, server, o)
+	o.Endpoint = server.Endpoint()
+	stall, err := backlog.FillStall(ctx, o)
 	if err != nil {
 		return report.Quota{}, err
 	}

@@ -15,7 +15,6 @@ import (
 	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
-	"sqsgate/cmd/sqsload/sqs"
 )
 
 const (
@@ -155,11 +154,7 @@ func finished(results []*report.Quota) (list []report.Quota) {
 // measure fills a queue on a server that has no write quota, and drains it under both quotas. It calls
 // filled in between.
 func (w quotaWorkload) measure(ctx context.Context, server *process.Server, filled func()) (report.Quota, error) {
-	endpoint, err := sqs.ParseEndpoint(server.Endpoint(), false)
-	if err != nil {
-		return report.Quota{}, err
-	}
-	o := backlog.Options{Endpoint: endpoint, Messages: quotaMessages, DeadLetters: w.deadLetters, TimeLimit: quotaTimeLimit}
+	o := backlog.Options{Endpoint: server.Endpoint(), Messages: quotaMessages, DeadLetters: w.deadLetters, TimeLimit: quotaTimeLimit}
 	if w.search {
 		o.Search = server.Search
 	}

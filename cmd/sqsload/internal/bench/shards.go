@@ -58,9 +58,7 @@ func (c *Command) measureGateways(ctx context.Context, s *cli.Streams, row *repo
 		if i > 0 {
 			others = append(others, o.Endpoint)
 		}
-		if o, err = c.Options(g); err != nil {
-			return err
-		}
+		o = c.Options(g)
 		gateways[i] = g
 		o.Others = others
 	}

@@ -24,10 +24,7 @@ func (c *Command) single(ctx context.Context, s *cli.Streams, b *report.Bench) e
 			flags = []string{process.InMemory}
 		}
 		err := c.withServer(ctx, func(server *process.Server) error {
-			o, err := c.Options(server)
-			if err != nil {
-				return err
-			}
+			o := c.Options(server)
 			o.Scenario = load.Scenario(row.Scenario)
 			o.Connections = 1
 			o.Warmup = c.Warmup / 4

@@ -67,10 +67,7 @@ type fanOutRun struct {
 
 func (c *Command) withFanOut(ctx context.Context, row *report.FanOut, measure func(context.Context, *fanOutRun) error, flags ...string) error {
 	err := c.withServer(ctx, func(server *process.Server) error {
-		o, err := c.Options(server)
-		if err != nil {
-			return err
-		}
+		o := c.Options(server)
 		clients := traffic.Clients{Endpoint: o.Endpoint, Timeout: deliveryTimeout}
 		r := &fanOutRun{row: row, server: server, clients: clients, text: traffic.NewText(1<<20 + o.BodyBytes), size: o.BodyBytes}
 		if err := r.clients.Each(ctx, 1, func(_ context.Context, conn *sqs.Conn, _ int) error { return r.create(conn) }); err != nil {

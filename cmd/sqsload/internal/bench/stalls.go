@@ -9,7 +9,6 @@ import (
 	"sqsgate/cmd/sqsload/internal/backlog"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
-	"sqsgate/cmd/sqsload/sqs"
 )
 
 const (
@@ -78,6 +77,7 @@ func (w stallWorkload) measure(ctx context.Context, server *process.Server, fill
 	onePass := time.Duration(w.bytes) * time.Second / readQuota
 	o := backlog.StallOptions{
 		Shape:     w.shape,
+		Endpoint:  server.Endpoint(),
 		BodyBytes: w.bodyBytes(),
 		DueAfter:  onePass + 2*anyWait,
 		PassLimit: 2*onePass + 2*anyWait, // Rereads may take half of the quota.
@@ -94,7 +94,7 @@ func (w stallWorkload) measure(ctx context.Context, server *process.Server, fill
 			return server.RestartGracefully(ctx)
 		}
 	}
-	stall, err := fillStall(ctx, server, o)
+	stall, err := backlog.FillStall(ctx, o)
 	if err != nil {
 		return report.Quota{}, err
 	}
@@ -118,14 +118,6 @@ func (w stallWorkload) chargedReads() string {
 		return chargedReadsOfAll + `{topic="/local/` + backlog.QueueName + `.fifo"}`
 	}
 	return chargedReads
-}
-
-func fillStall(ctx context.Context, server *process.Server, o backlog.StallOptions) (_ *backlog.Stall, err error) {
-	o.Endpoint, err = sqs.ParseEndpoint(server.Endpoint(), false)
-	if err != nil {
-		return nil, err
-	}
-	return backlog.FillStall(ctx, o)
 }
 
 // counter returns a counter of the server. Some series do not exist until they are above 0.

@@ -45,10 +45,7 @@ func (c *Command) measureThroughput(ctx context.Context, s *cli.Streams, server 
 	if err != nil {
 		return err
 	}
-	o, err := c.Options(server)
-	if err != nil {
-		return err
-	}
+	o := c.Options(server)
 	o.Scenario = load.Scenario(aim.Scenario)
 	o.Warmup = c.Warmup
 	o.Duration = c.Duration

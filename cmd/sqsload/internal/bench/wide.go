@@ -91,10 +91,7 @@ func (c *Command) measureWidth(ctx context.Context, s *cli.Streams, row *report.
 	}
 	defer func() { err = errors.Join(err, gateway.Close()) }()
 
-	o, err := c.shortOptions(gateway, load.Scenario(row.Scenario), c.Connections)
-	if err != nil {
-		return err
-	}
+	o := c.shortOptions(gateway, load.Scenario(row.Scenario), c.Connections)
 	o.Warmup /= 2
 	o.Partitions = partitions
 	switch row.Queue {

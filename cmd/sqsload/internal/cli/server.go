@@ -8,7 +8,6 @@ import (
 	"sqsgate/cmd/sqsload/internal/topic"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
-	"sqsgate/cmd/sqsload/sqs"
 	"sqsgate/internal/ydb"
 )
 
@@ -50,11 +49,8 @@ func (f *ServerFlags) Observe(ctx context.Context, use func(*process.Server, *to
 }
 
 // Options returns the options of a load on server.
-func (f *ServerFlags) Options(server *process.Server) (load.Options, error) {
-	endpoint, err := sqs.ParseEndpoint(server.Endpoint(), false)
-	return load.Options{
-		Endpoint: endpoint, Connections: f.Connections, BodyBytes: int(f.Body), ServerPID: server.PID,
-	}, err
+func (f *ServerFlags) Options(server *process.Server) load.Options {
+	return load.Options{Endpoint: server.Endpoint(), Connections: f.Connections, BodyBytes: int(f.Body), ServerPID: server.PID}
 }
 
 // EchoCommand returns the command line of the bare HTTP server, or nil if this executable cannot be found.
