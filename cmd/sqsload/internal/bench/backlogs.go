@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"sqsgate/cmd/sqsload/internal/cli"
@@ -16,8 +15,6 @@ import (
 )
 
 const (
-	// backlogsPrefix begins a value of --only that selects some workloads of this benchmark.
-	backlogsPrefix = "backlogs/"
 	// backlogsMiB is the memory that the gateway has, and the target for its peak.
 	backlogsMiB = 512
 	// healthySeconds is the target for the waits of the healthy queue. They depend on the machine, so a miss is only reported.
@@ -81,31 +78,13 @@ func (w backlogsWorkload) name() string {
 	return fmt.Sprintf("%s-%dx%d-%s", w.deployment, w.Queues, w.Partitions, kind)
 }
 
-// selectedBy reports whether a value of --only selects the workload.
-func (w backlogsWorkload) selectedBy(only string) bool {
-	prefix, found := strings.CutPrefix(only, backlogsPrefix)
-	return only == "backlogs" || found && strings.HasPrefix(w.name(), prefix)
-}
-
-// checkBacklogsSelection rejects a value of --only that selects no workload.
-func checkBacklogsSelection(only string) error {
-	var names []string
-	for _, w := range backlogsWorkloads() {
-		if w.selectedBy(only) {
-			return nil
-		}
-		names = append(names, w.name())
-	}
-	return cli.Usage(fmt.Errorf("--only: %q selects no workload; want %s", only, strings.Join(names, ", ")))
-}
-
 // backlogs measures the memory of a gateway that starts in front of many backlogs. Each workload runs once and alone.
 //
 // That gateway is told how much memory it has, but no limit is enforced. Its metrics are scraped, and then one worker starts
 // for each queue. The workers take only a part of the backlogs, so most of the bytes read are the readahead.
 func (c *Command) backlogs(ctx context.Context, _ *cli.Streams, b *report.Bench) error {
 	for _, w := range backlogsWorkloads() {
-		if len(c.Only) > 0 && !slices.ContainsFunc(c.Only, w.selectedBy) {
+		if !c.wantsWorkload("backlogs", w.name()) {
 			continue
 		}
 

@@ -13,7 +13,7 @@ func TestSelectingBacklogs(t *testing.T) {
 	for only, want := range map[string]int{"backlogs": 15, "backlogs/takeover": 2, "backlogs/cloud-1x10-": 2, "backlogs/none": 0} {
 		selected := 0
 		for _, w := range backlogsWorkloads() {
-			if w.selectedBy(only) {
+			if selects(only, "backlogs", w.name()) {
 				selected++
 			}
 		}

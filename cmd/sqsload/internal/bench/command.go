@@ -98,29 +98,45 @@ func (c *Command) checkOnly() error {
 		}
 	}
 	for _, only := range c.Only {
-		if prefix, found := strings.CutPrefix(only, quotaPrefix); found {
-			if err := checkQuotaPrefix(prefix); err != nil {
-				return err
-			}
-			continue
+		var err error
+		switch benchmark, prefix, hasPrefix := strings.Cut(only, "/"); {
+		case hasPrefix && benchmark == "quota":
+			err = checkQuotaPrefix(prefix)
+		case hasPrefix && benchmark == "wide":
+			err = checkSelection(only, benchmark, wideRows(), func(row report.Wide) string { return row.Name() })
+		case hasPrefix && benchmark == "backlogs":
+			err = checkSelection(only, benchmark, backlogsWorkloads(), backlogsWorkload.name)
+		case !slices.Contains(names, only):
+			err = cli.Usage(fmt.Errorf("--only: unknown benchmark %q; want %s", only, strings.Join(names, ", ")))
 		}
-		if strings.HasPrefix(only, widePrefix) {
-			if err := checkWideSelection(only); err != nil {
-				return err
-			}
-			continue
-		}
-		if strings.HasPrefix(only, backlogsPrefix) {
-			if err := checkBacklogsSelection(only); err != nil {
-				return err
-			}
-			continue
-		}
-		if !slices.Contains(names, only) {
-			return cli.Usage(fmt.Errorf("--only: unknown benchmark %q; want %s", only, strings.Join(names, ", ")))
+		if err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// checkSelection rejects a value of --only that selects none of a benchmark's workloads.
+func checkSelection[W any](only, benchmark string, workloads []W, name func(W) string) error {
+	var names []string
+	for _, w := range workloads {
+		if selects(only, benchmark, name(w)) {
+			return nil
+		}
+		names = append(names, name(w))
+	}
+	return cli.Usage(fmt.Errorf("--only: %q selects no workload; want %s", only, strings.Join(names, ", ")))
+}
+
+// selects reports whether a value of --only selects a workload. BENCHMARK/PREFIX selects those whose names begin with PREFIX.
+func selects(only, benchmark, workload string) bool {
+	name, prefix, _ := strings.Cut(only, "/")
+	return name == benchmark && strings.HasPrefix(workload, prefix)
+}
+
+// wantsWorkload reports whether --only selects a workload of a benchmark.
+func (c *Command) wantsWorkload(benchmark, workload string) bool {
+	return len(c.Only) == 0 || slices.ContainsFunc(c.Only, func(only string) bool { return selects(only, benchmark, workload) })
 }
 
 const memoryAim = 1 << 30 // bytes

@@ -28,9 +28,6 @@ const (
 	writeQuota = backlog.WriteSpeed
 	readQuota  = 2 * writeQuota
 
-	// quotaPrefix begins a value of --only that selects some workloads of this benchmark.
-	quotaPrefix = "quota/"
-
 	cloudProfile      = "--topicd-profile=cloud"
 	quotaEnforced     = "--topicd-write-quota=enforce"
 	chargedReadsOfAll = "sqsgate_topicd_read_charged_bytes_total"
@@ -70,15 +67,6 @@ func checkQuotaPrefix(prefix string) error {
 	return cli.Usage(fmt.Errorf("--only: no workload of quota begins with %q; want %s", prefix, strings.Join(names, ", ")))
 }
 
-// wantsWorkload reports whether --only selects a workload of the quota benchmark.
-func (c *Command) wantsWorkload(name string) bool {
-	selects := func(only string) bool {
-		prefix, found := strings.CutPrefix(only, quotaPrefix)
-		return only == "quota" || found && strings.HasPrefix(name, prefix)
-	}
-	return len(c.Only) == 0 || slices.ContainsFunc(c.Only, selects)
-}
-
 // quota measures how much of a partition's quota reaches the clients, and whether a backlog stalls other
 // messages. The workloads wait for quotas and not for cores, so they run side by side and once. Each has its
 // own server, so that they do not share caches.
@@ -87,8 +75,8 @@ func (c *Command) wantsWorkload(name string) bool {
 // redelivered message counts once. Bytes read are those that the topic server charged to the backlog's topic, including
 // metadata, searches and abandoned reads. A workload misses its targets unless every message arrived intact.
 func (c *Command) quota(ctx context.Context, _ *cli.Streams, b *report.Bench) error {
-	drains := slices.DeleteFunc(quotaWorkloads(), func(w quotaWorkload) bool { return !c.wantsWorkload(w.name) })
-	stalls := slices.DeleteFunc(stallWorkloads(), func(w stallWorkload) bool { return !c.wantsWorkload(w.name) })
+	drains := slices.DeleteFunc(quotaWorkloads(), func(w quotaWorkload) bool { return !c.wantsWorkload("quota", w.name) })
+	stalls := slices.DeleteFunc(stallWorkloads(), func(w stallWorkload) bool { return !c.wantsWorkload("quota", w.name) })
 	drained := make([]*report.Quota, len(drains))
 	stalled := make([]*report.Quota, len(stalls))
 	var million *report.Quota
@@ -115,7 +103,7 @@ func (c *Command) quota(ctx context.Context, _ *cli.Streams, b *report.Bench) er
 		})
 	}
 
-	if c.wantsWorkload(millionName) {
+	if c.wantsWorkload("quota", millionName) {
 		filling.Add(1)
 		start(millionName, &million, func(server *process.Server, served func()) (report.Quota, error) {
 			return measureMillion(together, server, served)

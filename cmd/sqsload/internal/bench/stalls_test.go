@@ -74,7 +74,7 @@ func TestOnlySelectsQuotaWorkloads(t *testing.T) {
 		"quota/dead quota/backoff-large": {"dead letters", "backoff-large"},
 	} {
 		c := Command{Only: strings.Fields(only)}
-		got := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !c.wantsWorkload(name) })
+		got := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !c.wantsWorkload("quota", name) })
 		if err := c.checkOnly(); err != nil || !c.wants("quota") || !slices.Equal(got, want) {
 			t.Errorf("%q selects %q, with the error %v", only, got, err)
 		}

@@ -5,8 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"sqsgate/cmd/sqsload/internal/cli"
@@ -16,12 +14,8 @@ import (
 	"sqsgate/internal/retry"
 )
 
-const (
-	// widePrefix begins a value of --only that selects rows of the benchmark of wide queues.
-	widePrefix = "wide/"
-	// wideGroups is the number of message groups in the rows that have groups.
-	wideGroups = 10_000
-)
+// wideGroups is the number of message groups in the rows that have groups.
+const wideGroups = 10_000
 
 // The kinds of queues in the benchmark of wide queues.
 const (
@@ -41,22 +35,6 @@ func wideRows() (rows []report.Wide) {
 	return rows
 }
 
-func selectsWide(only string, row *report.Wide) bool {
-	prefix, found := strings.CutPrefix(only, widePrefix)
-	return only == "wide" || (found && strings.HasPrefix(row.Name(), prefix))
-}
-
-func checkWideSelection(only string) error {
-	var names []string
-	for _, row := range wideRows() {
-		if selectsWide(only, &row) {
-			return nil
-		}
-		names = append(names, row.Name())
-	}
-	return cli.Usage(fmt.Errorf("--only: %q selects no workload; want %s", only, strings.Join(names, ", ")))
-}
-
 // wide measures what a message costs on few and on many partitions. The runs of a row follow each other, because the
 // machine's speed varies.
 //
@@ -64,7 +42,7 @@ func checkWideSelection(only string) error {
 // the end of the warm-up, and are divided by the messages that the gateway wrote in that time.
 func (c *Command) wide(ctx context.Context, s *cli.Streams, b *report.Bench) error {
 	for _, row := range wideRows() {
-		if len(c.Only) > 0 && !slices.ContainsFunc(c.Only, func(only string) bool { return selectsWide(only, &row) }) {
+		if !c.wantsWorkload("wide", row.Name()) {
 			continue
 		}
 		for _, partitions := range []int{1, 8, 32} {

@@ -13,7 +13,7 @@ func TestOnlySelectsWideRows(t *testing.T) {
 	for only, want := range map[string]int{"wide": 18, "wide/fifo": 6, "wide/groups-20ms": 3, "wide/standard-0ms-cycle": 1, "wide/cycle": 0} {
 		selected := 0
 		for _, row := range wideRows() {
-			if selectsWide(only, &row) {
+			if selects(only, "wide", row.Name()) {
 				selected++
 			}
 		}
