@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/internal/ledger"
+	"sqsgate/cmd/sqsload/internal/traffic"
 	"sqsgate/cmd/sqsload/sqs"
 	"sqsgate/internal/retry"
 )
@@ -79,7 +80,7 @@ type delivery struct {
 
 // poll passes the messages of a queue to handle until ctx ends. It stops the drain after the last message.
 func (d *drain) poll(ctx context.Context, queue sqs.Queue, handle func(context.Context, *sqs.Conn, delivery)) {
-	conn, closeConn := d.connect(ctx)
+	conn, closeConn := traffic.Connect(ctx, d.options.Endpoint, callTimeout)
 	defer closeConn()
 	for ctx.Err() == nil {
 		got := delivery{asked: time.Now()}
@@ -199,7 +200,7 @@ func (d *drain) failed(ctx context.Context, action string, err error) {
 // empty reports whether the server says that the queues hold no message. It asks in the direction in which
 // messages move.
 func (q *Queue) empty(ctx context.Context) bool {
-	conn, closeConn := q.connect(ctx)
+	conn, closeConn := traffic.Connect(ctx, q.options.Endpoint, callTimeout)
 	defer closeConn()
 	queues := []sqs.Queue{q.source}
 	if q.options.DeadLetters {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/internal/ledger"
+	"sqsgate/cmd/sqsload/internal/traffic"
 	"sqsgate/cmd/sqsload/sqs"
 )
 
@@ -52,7 +53,7 @@ func Fill(ctx context.Context, o Options) (*Queue, error) {
 	// No lease is shorter than RetryDelay.
 	q := &Queue{options: o, ledger: ledger.New(time.Now(), RetryDelay, 1, 0)}
 	q.ledger.RequireFinish()
-	conn, closeConn := q.connect(ctx)
+	conn, closeConn := traffic.Connect(ctx, q.options.Endpoint, callTimeout)
 	defer closeConn()
 	if err := q.create(conn); err != nil {
 		return nil, err
@@ -63,16 +64,6 @@ func Fill(ctx context.Context, o Options) (*Queue, error) {
 		}
 	}
 	return q, nil
-}
-
-// connect returns a connection whose calls fail when ctx ends.
-func (q *Queue) connect(ctx context.Context) (conn *sqs.Conn, closeConn func()) {
-	conn = sqs.NewConn(q.options.Endpoint, callTimeout, nil)
-	stop := context.AfterFunc(ctx, conn.Interrupt)
-	return conn, func() {
-		stop()
-		_ = conn.Close() // no request is in flight
-	}
 }
 
 // onePartition returns the attributes of a queue that never splits.
@@ -124,19 +115,11 @@ func (q *Queue) send(conn *sqs.Conn, first, n int) error {
 	for i := range batch {
 		batch[i].Body = body(first+i, BodyBytes)
 	}
-	if err := wholeBatch(conn.SendBatch(q.source, batch)); err != nil {
+	if err := traffic.WholeBatch(conn.SendBatch(q.source, batch)); err != nil {
 		return err
 	}
 	for i := range batch {
 		q.ledger.Sent(messageID(first + i))
 	}
 	return nil
-}
-
-// wholeBatch returns an error unless a batch call and all its entries succeeded.
-func wholeBatch(rejected []sqs.Rejection, err error) error {
-	if err == nil && len(rejected) > 0 {
-		return fmt.Errorf("an entry was rejected with %s", rejected[0].Code)
-	}
-	return err
 }

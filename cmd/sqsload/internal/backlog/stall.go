@@ -127,7 +127,7 @@ func (s *Stall) send(conn *sqs.Conn, first int) error {
 			batch[i].Delay = o.DueAfter + jitter(first+i, maxDelay-o.DueAfter)
 		}
 	}
-	return wholeBatch(conn.SendBatch(s.backlogs[s.queueOf(first)], batch))
+	return traffic.WholeBatch(conn.SendBatch(s.backlogs[s.queueOf(first)], batch))
 }
 
 // queueOf returns the index in backlogs of the queue that has a message.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/internal/ledger"
+	"sqsgate/cmd/sqsload/internal/traffic"
 	"sqsgate/cmd/sqsload/sqs"
 	"sqsgate/internal/retry"
 )
@@ -136,7 +137,7 @@ func (r *stallRun) remove(ctx context.Context, conn *sqs.Conn, queue sqs.Queue, 
 func (r *stallRun) persist(ctx context.Context, action string, call func() ([]sqs.Rejection, error)) bool {
 	for {
 		rejected, err := call()
-		failure := wholeBatch(rejected, err)
+		failure := traffic.WholeBatch(rejected, err)
 		if failure == nil {
 			return true
 		}

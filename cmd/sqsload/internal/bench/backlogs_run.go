@@ -23,7 +23,6 @@ const (
 
 	// The gateway that sends the backlogs needs memory for their deduplication IDs, which arrive unusually fast.
 	fillingMemory   = "--available-memory=8GiB"
-	fastFIFO        = "--fifo-messages-per-second-per-partition=1000000"
 	readBytes       = "sqsgate_topicd_read_bytes"
 	subscriptionLag = "sqsgate_subscription_lag_messages"
 )
@@ -82,7 +81,7 @@ func measuredMemory() string { return fmt.Sprintf("--available-memory=%dMiB", ba
 
 func (c *Command) startBacklogsServers(ctx context.Context, d deployment) (*backlogsServers, error) {
 	if d == embeddedRestart {
-		server, err := c.Start(ctx, cli.QuotaOff, noStopDelay, fastFIFO, fillingMemory)
+		server, err := c.Start(ctx, cli.QuotaOff, noStopDelay, fifoRateOff, fillingMemory)
 		return &backlogsServers{topics: server, gateway: server}, err
 	}
 
@@ -92,7 +91,7 @@ func (c *Command) startBacklogsServers(ctx context.Context, d deployment) (*back
 	}
 
 	secret := "--peer-secret=" + rand.Text()
-	gateway, err := topics.StartGateway(ctx, secret, fastFIFO, fillingMemory)
+	gateway, err := topics.StartGateway(ctx, secret, fifoRateOff, fillingMemory)
 	if err != nil {
 		return nil, errors.Join(err, topics.Close())
 	}
@@ -164,13 +163,7 @@ func (c *Command) workOnBacklogs(ctx context.Context, s *backlogsServers, backlo
 
 // undelivered returns the lag of all subscriptions.
 func (s *backlogsServers) undelivered(ctx context.Context) (int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, metricsTimeout)
-	defer cancel()
-	lag, err := s.gateway.Metric(ctx, subscriptionLag)
-	if errors.Is(err, process.ErrNoMetric) {
-		return 0, nil
-	}
-	return lag, err
+	return counter(ctx, s.gateway, subscriptionLag)
 }
 
 // bytesRead scrapes the gateway's metrics, which makes it count its queues, and returns what it has read. A separate topic server has

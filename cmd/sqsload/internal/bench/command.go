@@ -18,6 +18,7 @@ import (
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
+	"sqsgate/internal/retry"
 )
 
 // Command runs the project's standard benchmarks.
@@ -242,11 +243,7 @@ func (c *Command) profile(ctx context.Context, s *cli.Streams, server *process.S
 		return err
 	})
 	group.Go(func() error {
-		wait := time.NewTimer(o.Warmup)
-		defer wait.Stop()
-		select {
-		case <-wait.C:
-		case <-both.Done():
+		if !retry.Wait(both, o.Warmup, nil) {
 			return both.Err()
 		}
 		page := fmt.Sprintf("profile?seconds=%d", max(1, int(o.Duration/time.Second)))

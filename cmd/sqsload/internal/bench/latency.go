@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/internal/median"
+	"sqsgate/cmd/sqsload/internal/traffic"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
@@ -143,9 +144,8 @@ func firstUses(ctx context.Context, server *process.Server, endpoint sqs.Endpoin
 
 // medianLatency calls use once for each cold queue, and returns the median duration in milliseconds.
 func medianLatency(ctx context.Context, endpoint sqs.Endpoint, use func(conn *sqs.Conn, i int) error) (float64, error) {
-	conn := sqs.NewConn(endpoint, coldTimeout, nil)
-	defer func() { _ = conn.Close() }() // no request is in flight
-	defer context.AfterFunc(ctx, conn.Interrupt)()
+	conn, closeConn := traffic.Connect(ctx, endpoint, coldTimeout)
+	defer closeConn()
 	var took [coldQueues]time.Duration
 	for i := range took {
 		began := time.Now()

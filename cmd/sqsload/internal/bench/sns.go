@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/internal/cli"
+	"sqsgate/cmd/sqsload/internal/median"
 	"sqsgate/cmd/sqsload/internal/traffic"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
@@ -187,9 +188,8 @@ func deliveryRoundTrips(ctx context.Context, r *fanOutRun) error {
 		}
 		took[i] = slices.MaxFunc(received, time.Time.Compare).Sub(sent)
 	}
-	slices.Sort(took[:])
 	r.row.LatencyMS = cli.Milliseconds(roundTripLatency)
-	r.row.RoundTrips = cli.Milliseconds(took[deliverySamples/2]) / r.row.LatencyMS
+	r.row.RoundTrips = cli.Milliseconds(median.High(took[:])) / r.row.LatencyMS
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"sqsgate/cmd/sqsload/internal/traffic"
 	"sqsgate/cmd/sqsload/sqs"
 	"sqsgate/internal/retry"
 )
@@ -87,7 +88,7 @@ func (b *Backlogs) sendRound(ctx context.Context, endpoint sqs.Endpoint, from, u
 }
 
 func (b *Backlogs) create(ctx context.Context, endpoint sqs.Endpoint) (err error) {
-	conn, closeConn := connect(ctx, endpoint)
+	conn, closeConn := traffic.Connect(ctx, endpoint, callTimeout)
 	defer closeConn()
 
 	partitions := strconv.Itoa(b.shape.Partitions)
@@ -121,12 +122,12 @@ func queueName(i int) string { return "backlog-" + strconv.Itoa(i) }
 
 // send sends one sender's part of a round. The batches fill one queue after the other.
 func (b *Backlogs) send(ctx context.Context, endpoint sqs.Endpoint, first, upto int64) error {
-	conn, closeConn := connect(ctx, endpoint)
+	conn, closeConn := traffic.Connect(ctx, endpoint, callTimeout)
 	defer closeConn()
 
 	for number := first; number < upto; number += senders {
 		queue := b.queues[number*int64(len(b.queues))/b.shape.batches()]
-		if err := wholeBatch(conn.SendBatch(queue, b.batch(number))); err != nil {
+		if err := traffic.WholeBatch(conn.SendBatch(queue, b.batch(number))); err != nil {
 			return err
 		}
 	}
@@ -150,22 +151,4 @@ func (b *Backlogs) batch(number int64) []sqs.Outgoing {
 		}
 	}
 	return batch
-}
-
-// connect returns a connection whose calls fail when ctx ends.
-func connect(ctx context.Context, endpoint sqs.Endpoint) (conn *sqs.Conn, closeConn func()) {
-	conn = sqs.NewConn(endpoint, callTimeout, nil)
-	stop := context.AfterFunc(ctx, conn.Interrupt)
-	return conn, func() {
-		stop()
-		_ = conn.Close() // No request is in flight.
-	}
-}
-
-// wholeBatch returns an error unless a batch call and all its entries succeeded.
-func wholeBatch(rejected []sqs.Rejection, err error) error {
-	if err == nil && len(rejected) > 0 {
-		return fmt.Errorf("an entry was rejected with %s", rejected[0].Code)
-	}
-	return err
 }

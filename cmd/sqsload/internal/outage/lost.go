@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/traffic"
 	"sqsgate/cmd/sqsload/sqs"
 	"sqsgate/internal/retry"
 )
@@ -17,7 +18,7 @@ const settleTime = 10 * time.Second
 // Lost returns how many messages are neither deleted nor counted by their queues. lag returns how many publications
 // have not reached their queues yet.
 func (b *Backlogs) Lost(ctx context.Context, endpoint sqs.Endpoint, lag func(context.Context) (int64, error)) (int64, error) {
-	conn, closeConn := connect(ctx, endpoint)
+	conn, closeConn := traffic.Connect(ctx, endpoint, callTimeout)
 	defer closeConn()
 
 	deadline := time.Now().Add(settleTime)

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/traffic"
 	"sqsgate/cmd/sqsload/sqs"
 	"sqsgate/internal/retry"
 )
@@ -68,7 +69,7 @@ func (b *Backlogs) Work(ctx context.Context, endpoint sqs.Endpoint, duration tim
 
 // work is the worker of one backlog.
 func (r *run) work(ctx context.Context, queue sqs.Queue) {
-	conn, closeConn := connect(ctx, r.endpoint)
+	conn, closeConn := traffic.Connect(ctx, r.endpoint, callTimeout)
 	defer closeConn()
 
 	served := sync.OnceFunc(r.noteServed)
@@ -80,7 +81,7 @@ func (r *run) work(ctx context.Context, queue sqs.Queue) {
 				result.DeliveredBytes += int64(len(messages) * r.storedBytes)
 				r.deleted += int64(len(messages))
 			})
-			r.check(ctx, wholeBatch(conn.DeleteBatch(queue, messages)))
+			r.check(ctx, traffic.WholeBatch(conn.DeleteBatch(queue, messages)))
 		}
 		retry.Wait(ctx, interval, nil)
 	}
@@ -88,7 +89,7 @@ func (r *run) work(ctx context.Context, queue sqs.Queue) {
 
 // probe passes one message at a time through the healthy queue. A wait that the end of the run interrupts counts too.
 func (r *run) probe(ctx context.Context) {
-	conn, closeConn := connect(ctx, r.endpoint)
+	conn, closeConn := traffic.Connect(ctx, r.endpoint, callTimeout)
 	defer closeConn()
 
 	for isOpen := false; ctx.Err() == nil; isOpen = true {
@@ -104,7 +105,7 @@ func (r *run) probe(ctx context.Context) {
 		if !isOpen {
 			r.noteServed()
 		}
-		r.check(ctx, wholeBatch(conn.DeleteBatch(r.healthy, messages)))
+		r.check(ctx, traffic.WholeBatch(conn.DeleteBatch(r.healthy, messages)))
 		retry.Wait(ctx, pause, nil)
 	}
 }
@@ -112,7 +113,7 @@ func (r *run) probe(ctx context.Context) {
 // pass sends a healthy message and receives it. It returns nothing only if ctx has ended.
 func (r *run) pass(ctx context.Context, conn *sqs.Conn) (messages []sqs.Incoming) {
 	for sent := false; !sent && ctx.Err() == nil; {
-		sent = r.check(ctx, wholeBatch(conn.SendBatch(r.healthy, []sqs.Outgoing{{Body: []byte("healthy")}})))
+		sent = r.check(ctx, traffic.WholeBatch(conn.SendBatch(r.healthy, []sqs.Outgoing{{Body: []byte("healthy")}})))
 	}
 
 	for len(messages) == 0 && ctx.Err() == nil {

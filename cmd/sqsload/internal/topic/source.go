@@ -53,10 +53,8 @@ func (s *source) Partitions(ctx context.Context) ([]series.Partition, error) {
 // queueConsumer finds the consumer that backs the queue, by the gateway's default names.
 func queueConsumer(t *Ydb_Topic.DescribeTopicResult) string {
 	for _, name := range []string{"sqsgate", "ydb-sqs-consumer"} {
-		for _, c := range t.GetConsumers() {
-			if c.GetName() == name {
-				return name
-			}
+		if ydb.ConsumerOf(t, name) != nil {
+			return name
 		}
 	}
 	return ""

@@ -1,2 +1,2 @@
-// Package traffic provides the connections and the message bodies of the SNS and quota benchmarks.
+// Package traffic provides the connections and the message bodies of the benchmarks that do not use package load.
 package traffic

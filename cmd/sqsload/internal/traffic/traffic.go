@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/base32"
+	"fmt"
 	mathrand "math/rand/v2"
 	"time"
 
@@ -23,13 +24,30 @@ func (c Clients) Each(ctx context.Context, n int, use func(ctx context.Context, 
 	group, ctx := errgroup.WithContext(ctx)
 	for i := range n {
 		group.Go(func() error {
-			conn := sqs.NewConn(c.Endpoint, c.Timeout, nil)
-			defer func() { _ = conn.Close() }() // no request is in flight
-			defer context.AfterFunc(ctx, conn.Interrupt)()
+			conn, closeConn := Connect(ctx, c.Endpoint, c.Timeout)
+			defer closeConn()
 			return use(ctx, conn, i)
 		})
 	}
 	return group.Wait()
+}
+
+// Connect returns a connection whose calls fail when ctx ends. timeout bounds each request.
+func Connect(ctx context.Context, endpoint sqs.Endpoint, timeout time.Duration) (conn *sqs.Conn, closeConn func()) {
+	conn = sqs.NewConn(endpoint, timeout, nil)
+	stop := context.AfterFunc(ctx, conn.Interrupt)
+	return conn, func() {
+		stop()
+		_ = conn.Close() // No request is in flight.
+	}
+}
+
+// WholeBatch returns an error unless a batch call and all its entries succeeded.
+func WholeBatch(rejected []sqs.Rejection, err error) error {
+	if err == nil && len(rejected) > 0 {
+		return fmt.Errorf("an entry was rejected with %s", rejected[0].Code)
+	}
+	return err
 }
 
 // Text is random letters and digits, which bodies are cut from.
