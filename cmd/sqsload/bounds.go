@@ -82,13 +82,7 @@ func (b bounds) firstMissed(r *report.Run) string {
 // cause returns the reason that a results table gives for a failed run, which is the first bound that the run missed.
 // If the run missed the error bound only because of throttling errors, the reason is "throttling".
 func (b bounds) cause(r *report.Run) string {
-	var others int64
-	for code, n := range r.Errors {
-		if !strings.Contains(code, "Throttl") {
-			others += n
-		}
-	}
-
+	others := r.TotalErrors() - r.Throttled()
 	bound := b.firstMissed(r)
 	if bound == "errors" && float64(others) <= b.errorShare*float64(r.TotalCalls) {
 		return "throttling"

@@ -1,12 +1,10 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 
 	"sqsgate/cmd/sqsload/internal/page"
 	"sqsgate/cmd/sqsload/internal/payload"
@@ -105,12 +103,7 @@ func (c *rampCommand) print(out io.Writer, ramps []ramp, p *page.Ramp) error {
 	}
 	fmt.Fprintf(&b, "\n%s\n", strings.Join(p.Conclusions, "\n"))
 
-	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, err := io.WriteString(t, b.String())
-	if err = cmp.Or(err, t.Flush()); err != nil {
-		return fmt.Errorf("printing the table: %w", err)
-	}
-	return nil
+	return printTable(out, b.String())
 }
 
 // active returns the observed partition count of a run, or all successive counts if partitions split.

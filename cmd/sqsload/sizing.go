@@ -270,8 +270,13 @@ func printScale(out io.Writer, s *page.Scale) error {
 		fmt.Fprintf(&b, "\n%s\n", s.Commands)
 	}
 
+	return printTable(out, b.String())
+}
+
+// printTable prints text in which a tab ends each cell of right-aligned columns.
+func printTable(out io.Writer, text string) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, err := io.WriteString(t, b.String())
+	_, err := io.WriteString(t, text)
 	if err = cmp.Or(err, t.Flush()); err != nil {
 		return fmt.Errorf("printing the table: %w", err)
 	}

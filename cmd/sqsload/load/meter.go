@@ -55,11 +55,9 @@ type callTotals struct {
 
 func (t *callTotals) record(latency time.Duration) {
 	if t.latency == nil {
-		t.latency = report.NewHistogram()
+		t.latency = series.NewHistogram()
 	}
-	if err := t.latency.RecordValue(min(max(latency.Microseconds(), 1), report.Longest.Microseconds())); err != nil {
-		panic("clamped latency is out of range: " + err.Error())
-	}
+	series.Record(t.latency, latency)
 }
 
 func newMeter(worker int, over *series.Recorder) *meter {
@@ -184,7 +182,7 @@ func summarize(meters []*meter, w period, stopAtLast bool) report.Measurement {
 	out.Seconds = elapsed.Seconds()
 	for i, name := range report.CallNames() {
 		c := call(i)
-		all := callTotals{latency: report.NewHistogram()}
+		all := callTotals{latency: series.NewHistogram()}
 		for _, m := range meters {
 			all.calls += m.kinds[c].calls
 			all.messages += m.kinds[c].messages

@@ -58,17 +58,6 @@ func NewCall(calls, messages int64, in time.Duration, latency *hdrhistogram.Hist
 	return c
 }
 
-const (
-	// Longest is the highest latency that is recorded. Slower calls are clamped to it.
-	Longest     = 24 * time.Hour
-	significant = 2 // decimal digits of a latency
-)
-
-// NewHistogram creates a histogram for latencies in microseconds.
-func NewHistogram() *hdrhistogram.Histogram {
-	return hdrhistogram.New(1, Longest.Microseconds(), significant)
-}
-
 func quantile(h *hdrhistogram.Histogram, q float64) float64 {
 	return float64(h.ValueAtQuantile(q)) / 1000
 }

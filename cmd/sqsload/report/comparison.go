@@ -66,12 +66,7 @@ func compared() []comparedMetric {
 			comparedMetric{kind + " p99", func(r *Run) float64 { return r.Calls[kind].P99MS }})
 	}
 	return append(out,
-		comparedMetric{"server CPU per call", func(r *Run) float64 {
-			if r.Server == nil {
-				return 0
-			}
-			return r.Server.CPUMicrosPerCall
-		}},
+		comparedMetric{"server CPU per call", (*Run).ServerMicros},
 		comparedMetric{"client CPU per call", func(r *Run) float64 { return r.Client.CPUMicrosPerCall }})
 }
 

@@ -13,7 +13,7 @@ import (
 
 // alone returns a run on its own queue, with the given send latency and start delay.
 func alone(queue string, latency, late time.Duration) *Run {
-	h := NewHistogram()
+	h := series.NewHistogram()
 	for range 100 {
 		if err := h.RecordValue(latency.Microseconds()); err != nil {
 			panic(err)
@@ -96,7 +96,7 @@ func TestMergeOfACutRun(t *testing.T) {
 
 // The histograms of earlier releases end at a minute.
 func TestMergeOfDifferentRanges(t *testing.T) {
-	narrow := hdrhistogram.New(1, time.Minute.Microseconds(), significant)
+	narrow := hdrhistogram.New(1, time.Minute.Microseconds(), 2)
 	if err := narrow.RecordValues(time.Second.Microseconds(), 100); err != nil {
 		t.Fatal(err)
 	}

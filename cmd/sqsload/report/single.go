@@ -45,10 +45,6 @@ func (b *Bench) single() string {
 	for _, s := range b.Single {
 		middle := Figure{Runs: s.Runs}.Median()
 		calls := float64(middle.TotalCalls) / middle.Seconds
-		server := 0.0
-		if middle.Server != nil {
-			server = middle.Server.CPUMicrosPerCall
-		}
 		var ratioTarget, added, addedTarget string
 		if !s.InMemory {
 			added = fmt.Sprintf("%.0f", 1e6*(1/calls-1/s.BareHTTP-1/s.Syncs))
@@ -58,7 +54,7 @@ func (b *Bench) single() string {
 		} else if s.Scenario == "send" {
 			addedTarget = "50"
 		}
-		fmt.Fprintf(t, "%s\t%.0f\t%.1f\t%.0f\t%.0f\t%s\t%s\t%s\t%s\t\n", s.Name(), calls, server, s.BareHTTP, s.Syncs, multiple(calls, s.BareHTTP), ratioTarget, added, addedTarget)
+		fmt.Fprintf(t, "%s\t%.0f\t%.1f\t%.0f\t%.0f\t%s\t%s\t%s\t%s\t\n", s.Name(), calls, middle.ServerMicros(), s.BareHTTP, s.Syncs, multiple(calls, s.BareHTTP), ratioTarget, added, addedTarget)
 	}
 	return align(t.String())
 }

@@ -2,7 +2,6 @@ package report
 
 import (
 	"fmt"
-	"strings"
 )
 
 const (
@@ -40,12 +39,7 @@ func (r *Run) limits() []string {
 
 func (r *Run) serverLimits() (out []string) {
 	o := r.Operations
-	var throttled int64
-	for code, n := range r.Errors {
-		if strings.Contains(code, "Throttl") {
-			throttled += n
-		}
-	}
+	throttled := r.Throttled()
 
 	notable := notableShare * float64(o.Due)
 	if float64(throttled) > notable {

@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	longest     = 24 * time.Hour // slower calls are clamped to this, as in the report
-	significant = 2              // decimal digits of a latency
+	// Longest is the highest latency that is recorded. Slower calls are clamped to it.
+	Longest     = 24 * time.Hour
+	significant = 2 // decimal digits of a latency
 	stripes     = 16
 	maxCodes    = 64 // distinct error codes per interval
 	maxCode     = 80 // bytes
@@ -66,7 +67,7 @@ type intervalTotals struct {
 func New(o Options) *Recorder {
 	o.Step = cmp.Or(o.Step, time.Second)
 	o.Limit = cmp.Or(o.Limit, 900)
-	r := &Recorder{start: o.Start, calls: o.Calls, step: o.Step, limit: o.Limit, scratch: newHistogram()}
+	r := &Recorder{start: o.Start, calls: o.Calls, step: o.Step, limit: o.Limit, scratch: NewHistogram()}
 	for i := range r.stripes {
 		r.stripes[i].calls = make([]intervalTotals, len(o.Calls))
 		r.stripes[i].errors = map[string]int64{}
@@ -75,8 +76,16 @@ func New(o Options) *Recorder {
 	return r
 }
 
-func newHistogram() *hdrhistogram.Histogram {
-	return hdrhistogram.New(1, longest.Microseconds(), significant)
+// NewHistogram creates a histogram for latencies in microseconds.
+func NewHistogram() *hdrhistogram.Histogram {
+	return hdrhistogram.New(1, Longest.Microseconds(), significant)
+}
+
+// Record adds a latency to a histogram whose range is that of NewHistogram.
+func Record(h *hdrhistogram.Histogram, latency time.Duration) {
+	if err := h.RecordValue(min(max(latency.Microseconds(), 1), Longest.Microseconds())); err != nil {
+		panic("clamped latency is out of range: " + err.Error())
+	}
 }
 
 // Done counts a completed call and its messages. timed is false if the latency is meaningless, as for
@@ -108,10 +117,9 @@ func (r *Recorder) Each(worker, call int, begun []time.Time, end time.Time) {
 
 func (t *intervalTotals) record(latency time.Duration) {
 	if t.latency == nil {
-		t.latency = newHistogram()
+		t.latency = NewHistogram()
 	}
-	// A value within the histogram's range cannot cause an error.
-	_ = t.latency.RecordValue(min(max(latency.Microseconds(), 1), longest.Microseconds()))
+	Record(t.latency, latency)
 }
 
 // Failed counts a failed call or batch entry. The server chooses the codes, so long codes are

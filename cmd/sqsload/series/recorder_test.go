@@ -80,7 +80,7 @@ func TestThinning(t *testing.T) {
 }
 
 func TestLatenciesJoin(t *testing.T) {
-	h := newHistogram()
+	h := NewHistogram()
 	_ = h.RecordValues(1000, 90)
 	a := sparse(h)
 	h.Reset()

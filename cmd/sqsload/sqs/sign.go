@@ -1,6 +1,7 @@
 package sqs
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
@@ -30,9 +31,7 @@ func newSigner(getenv func(string) string, now func() time.Time) (Signer, error)
 	if s.access == "" || s.secret == "" {
 		return nil, errNoCredentials
 	}
-	if s.region == "" {
-		s.region = "us-east-1"
-	}
+	s.region = cmp.Or(s.region, "us-east-1")
 	return func(head []byte, host, target string, payload []byte) ([]byte, error) {
 		return s.sign(head, host, target, payload, now().UTC()), nil
 	}, nil

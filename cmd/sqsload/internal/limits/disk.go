@@ -10,6 +10,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"sqsgate/cmd/sqsload/report"
+	"sqsgate/cmd/sqsload/series"
 )
 
 // maxFile is the size at which writing restarts at offset 0, so that a fast disk does not fill up.
@@ -27,7 +28,7 @@ func writes(ctx context.Context, o Options, writers int) (out report.Limit, err 
 	defer cancel()
 
 	waiting := make(chan chan struct{}, writers)
-	latency := hdrhistogram.New(1, report.Longest.Microseconds(), 3)
+	latency := hdrhistogram.New(1, series.Longest.Microseconds(), 3)
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	for range writers {
@@ -42,7 +43,7 @@ func writes(ctx context.Context, o Options, writers int) (out report.Limit, err 
 					return
 				}
 				mu.Lock()
-				_ = latency.RecordValue(min(max(time.Since(begin).Microseconds(), 1), report.Longest.Microseconds())) // within the bounds
+				series.Record(latency, time.Since(begin))
 				mu.Unlock()
 			}
 		})

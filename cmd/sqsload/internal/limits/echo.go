@@ -39,11 +39,7 @@ func echo(ctx context.Context, o Options) (out report.Limit, err error) {
 		return out, errors.New("requests to the bare HTTP server failed")
 	}
 	c := r.Calls["send"]
-	out = report.Limit{PerSecond: c.CallsPerSecond, P50MS: c.P50MS, P99MS: c.P99MS}
-	if r.Server != nil {
-		out.ServerMicros = r.Server.CPUMicrosPerCall
-	}
-	return out, nil
+	return report.Limit{PerSecond: c.CallsPerSecond, P50MS: c.P50MS, P99MS: c.P99MS, ServerMicros: r.ServerMicros()}, nil
 }
 
 // startEcho starts Serve, in a separate process if a command is given. Otherwise pid is 0.
