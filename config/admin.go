@@ -7,17 +7,22 @@ import (
 	"sqsgate/internal/textfile"
 )
 
-// readSecret reads a secret from the file of a setting, ignoring a trailing newline.
-func readSecret(key, file string) (Secret, error) {
+// readOptionalSecret reads a secret from the file of a setting, ignoring a trailing newline.
+func readOptionalSecret(key, file string) (Secret, error) {
 	raw, err := textfile.Read(file, textfile.MaxSecretBytes)
 	if err != nil {
 		return "", &Error{Key: key, Value: file, Err: err}
 	}
-	secret := trimSecret(string(raw))
-	if secret == "" {
+	return trimSecret(string(raw)), nil
+}
+
+// readSecret is like readOptionalSecret, but rejects an empty secret.
+func readSecret(key, file string) (Secret, error) {
+	secret, err := readOptionalSecret(key, file)
+	if err == nil && secret == "" {
 		return "", invalid(key, file, "the file is empty")
 	}
-	return secret, nil
+	return secret, err
 }
 
 // AdminToken returns the token that the settings admin-token and admin-token-file define.

@@ -5,8 +5,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-
-	"sqsgate/internal/textfile"
 )
 
 var (
@@ -114,15 +112,6 @@ func (g Gateway) credentials() error {
 		return invalid("ydb-balancer", g.YDBBalancer, "want random, nearest-dc or single")
 	}
 	return nil
-}
-
-// clusterPassword reads the file of --ydb-password-file. Unlike other secrets it may be empty.
-func clusterPassword(file string) (Secret, error) {
-	raw, err := textfile.Read(file, textfile.MaxSecretBytes)
-	if err != nil {
-		return "", &Error{Key: "ydb-password-file", Value: file, Err: err}
-	}
-	return trimSecret(string(raw)), nil
 }
 
 // rejectEmbeddedSecurity rejects the TLS and login settings of the embedded server. An operator who

@@ -179,14 +179,9 @@ func (f *KeysFile) Remove(accessKeyID string) bool {
 
 // keyIDOf returns the access key ID of a list item that may be invalid, or "" if it has none.
 func keyIDOf(item *yaml.Node) string {
-	content := mergedContent(resolveAlias(item), flagName)
-	for i := 0; i < len(content); i += 2 {
-		if flagName(content[i].Value) == "access-key-id" {
-			id, _ := text(resolveAlias(content[i+1])) // A value that is not a text is no ID.
-			return id
-		}
-	}
-	return ""
+	_, value := entryOf(item, "access-key-id")
+	id, _ := text(value) // A value that is not a text is no ID.
+	return id
 }
 
 // expandAliases replaces the aliases and merge keys below n with what they refer to. It removes the anchors, because

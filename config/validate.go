@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net"
 	"net/url"
 	"path"
@@ -92,14 +93,13 @@ func (c Config) Resolved() (_ Config, err error) {
 		c.TopicRetention = cmp.Or(c.TopicRetention, defaultClusterRetention)
 	}
 	if c.YDBPasswordFile != "" {
-		if c.YDBPassword, err = clusterPassword(c.YDBPasswordFile); err != nil {
+		// Unlike other secrets, this one may be empty.
+		if c.YDBPassword, err = readOptionalSecret("ydb-password-file", c.YDBPasswordFile); err != nil {
 			return c, err
 		}
 	}
-	if c.AdminTokenFile != "" {
-		if c.AdminToken, err = readSecret("admin-token-file", c.AdminTokenFile); err != nil {
-			return c, err
-		}
+	if c.AdminToken, err = AdminToken(c.AdminToken, c.AdminTokenFile); err != nil {
+		return c, err
 	}
 	if err := c.validateAdminToken(); err != nil {
 		return c, err
@@ -132,10 +132,8 @@ func (t Topicd) validate() error {
 	if err := listenAddress("topic-listen", t.TopicListen); err != nil {
 		return err
 	}
-	if t.TopicAdvertise != "" {
-		if !dialable(t.TopicAdvertise) {
-			return invalid("topic-advertise", t.TopicAdvertise, "want host:port")
-		}
+	if t.TopicAdvertise != "" && !dialable(t.TopicAdvertise) {
+		return invalid("topic-advertise", t.TopicAdvertise, "want host:port")
 	}
 	if t.DataDir == "" {
 		return invalid("data-dir", "", "must not be empty")
@@ -286,7 +284,7 @@ func (g Gateway) validateRanges() error {
 
 func (g Gateway) codecNames() error {
 	numbers := make(map[string]int32, len(g.Codecs))
-	for _, number := range sortedKeys(g.Codecs) {
+	for _, number := range slices.Sorted(maps.Keys(g.Codecs)) {
 		name := g.Codecs[number]
 		shown := fmt.Sprintf("%d=%s", number, name)
 		switch {
@@ -328,15 +326,6 @@ func relativePath(p string) bool {
 }
 
 func matches(pattern, s string) bool { return regexp.MustCompile(pattern).MatchString(s) }
-
-func sortedKeys(m map[int32]string) []int32 {
-	keys := make([]int32, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
-}
 
 func isHTTP(u *url.URL) bool { return u.Scheme == "http" || u.Scheme == "https" }
 
