@@ -173,13 +173,7 @@ func (p *gatewayProcess) declare(ctx context.Context) error {
 	waiting, endWait := context.WithTimeout(ctx, wait)
 	defer endWait()
 
-	working, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	running.Go(func() { p.declareUntilDone(working, waiting.Done(), endWait) })
-	p.stopDeclare = func() {
-		cancel()
-		running.Wait()
-	}
+	p.stopDeclare = inBackground(ctx, func(working context.Context) { p.declareUntilDone(working, waiting.Done(), endWait) })
 
 	select {
 	case <-waiting.Done():

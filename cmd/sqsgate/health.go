@@ -118,7 +118,7 @@ func (p *gatewayProcess) announceReady(ctx context.Context) (stop func()) {
 	}
 	p.log.Log(ctx, level, "listening, but unable to serve yet", append(slices.Clip(attrs), cause)...)
 
-	return inBackground(func(waiting context.Context) {
+	return inBackground(context.Background(), func(waiting context.Context) {
 		for retry.Wait(waiting, readyPoll, nil) && ctx.Err() == nil {
 			if p.healthy(waiting) {
 				p.log.Info("ready", attrs...)

@@ -46,14 +46,17 @@ func newReadyFile(path string) (*readyFile, error) {
 		return f, nil
 	}
 	left, err := f.left()
-	stale := left != nil && (left.PID == os.Getpid() || !alive(left.PID))
-	if err == nil && stale {
-		err = f.claim()
-	}
 	if err != nil {
-		return nil, &config.Error{Key: "ready-file", Value: path, Err: err}
+		return nil, f.settingError(err)
+	}
+	if left != nil && (left.PID == os.Getpid() || !alive(left.PID)) {
+		return f, f.claim()
 	}
 	return f, nil
+}
+
+func (f *readyFile) settingError(err error) error {
+	return &config.Error{Key: "ready-file", Value: f.path, Err: err}
 }
 
 // left reads the file that another process left. It returns nil if there is none.
@@ -78,13 +81,13 @@ func (f *readyFile) left() (*addresses, error) {
 }
 
 // claim removes the file of another process. Call it once this process holds the addresses and the
-// data directory.
+// data directory. The error is a *config.Error.
 func (f *readyFile) claim() error {
 	if f.path == "" {
 		return nil
 	}
 	if err := os.Remove(f.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+		return f.settingError(err)
 	}
 	return nil
 }
@@ -98,15 +101,6 @@ func alive(pid int) bool {
 	return err == nil || errors.Is(err, syscall.EPERM)
 }
 
-// publish writes the file atomically. Call it when all listeners serve.
-func (f *readyFile) publish(a addresses) error {
-	a.PID = os.Getpid()
-	if err := f.write(a); err != nil {
-		return &config.Error{Key: "ready-file", Value: f.path, Err: err}
-	}
-	return nil
-}
-
 func (a addresses) attrs() []any {
 	var attrs []any
 	for _, one := range []struct{ key, value string }{{"sqs", a.SQS}, {"topic", a.Topic}, {"admin", a.Admin}, {"peer", a.Peer}} {
@@ -117,18 +111,20 @@ func (a addresses) attrs() []any {
 	return attrs
 }
 
-func (f *readyFile) write(a addresses) error {
+// publish writes the file atomically. Call it when all listeners serve.
+func (f *readyFile) publish(a addresses) error {
 	if f.path == "" {
 		return nil
 	}
+	a.PID = os.Getpid()
 	raw, err := json.Marshal(a)
 	if err != nil {
-		return fmt.Errorf("encoding the addresses: %w", err)
+		return f.settingError(fmt.Errorf("encoding the addresses: %w", err))
 	}
 	raw = append(raw, '\n')
 	// Other users may need to read the file.
 	if err := renameio.WriteFile(f.path, raw, 0o644, renameio.IgnoreUmask(), renameio.WithTempDir(filepath.Dir(f.path))); err != nil {
-		return err
+		return f.settingError(err)
 	}
 	f.written = raw
 	return nil

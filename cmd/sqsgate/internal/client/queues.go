@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -103,10 +104,7 @@ func printQueue(out io.Writer, name string, q *admin.Queue) {
 
 // orDash returns the escaped text, or a dash if it is empty.
 func orDash(s string) string {
-	if s == "" {
-		return "-"
-	}
-	return human.Escaped(s)
+	return cmp.Or(human.Escaped(s), "-")
 }
 
 // countOrDash formats a number, or returns a dash if it is unknown.
