@@ -110,11 +110,9 @@ func (s *Server) Stop(ctx context.Context) {
 		defer close(done)
 		s.grpc.GracefulStop()
 	}()
-	flushed := time.NewTimer(flushTimeout)
-	defer flushed.Stop()
 	select {
 	case <-done:
-	case <-flushed.C:
+	case <-time.After(flushTimeout):
 		s.grpc.Stop()
 		<-done
 	}

@@ -205,11 +205,9 @@ func (s *Server) terminate() error {
 	default:
 	}
 	_ = s.cmd.Process.Signal(syscall.SIGTERM) // It may already have exited.
-	timeout := time.NewTimer(stopTimeout)
-	defer timeout.Stop()
 	select {
 	case <-s.exited:
-	case <-timeout.C:
+	case <-time.After(stopTimeout):
 		_ = s.cmd.Process.Kill() // It may already have exited.
 		<-s.exited
 		return fmt.Errorf("the server did not stop within %s and was killed", stopTimeout)

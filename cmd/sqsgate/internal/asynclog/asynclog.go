@@ -84,10 +84,8 @@ func (l *Writer) Close() {
 	l.closed = true
 	l.more.Signal()
 	l.mu.Unlock()
-	timeout := time.NewTimer(flushTimeout)
-	defer timeout.Stop()
 	select {
 	case <-l.done:
-	case <-timeout.C: // the pipe is full: the goroutine ends with the process
+	case <-time.After(flushTimeout): // the pipe is full: the goroutine ends with the process
 	}
 }
