@@ -1,5 +1,7 @@
 package config
 
+import "cmp"
+
 // SQSTLS configures TLS on the SQS port.
 type SQSTLS struct {
 	Cert     string `name:"cert" placeholder:"FILE" help:"PEM certificate chain of the SQS port, which then serves only HTTPS. Reloaded when the file changes. Default: plain HTTP."`
@@ -15,10 +17,7 @@ type AdminTLS struct {
 }
 
 func (g Gateway) validateTLS() error {
-	if err := g.SQSTLS.validate("sqs-tls-"); err != nil {
-		return err
-	}
-	return SQSTLS(g.AdminTLS).validate("admin-tls-")
+	return cmp.Or(g.SQSTLS.validate("sqs-tls-"), SQSTLS(g.AdminTLS).validate("admin-tls-"))
 }
 
 // validate leaves the value of the key setting out of its errors, in case it is the key itself.

@@ -183,10 +183,7 @@ func (t Topics) validate() error {
 }
 
 func (g Gateway) validate() error {
-	if err := listenAddress("listen", g.Listen); err != nil {
-		return err
-	}
-	if err := listenAddress("admin-listen", g.AdminListen); err != nil {
+	if err := cmp.Or(listenAddress("listen", g.Listen), listenAddress("admin-listen", g.AdminListen)); err != nil {
 		return err
 	}
 	if g.AdminToken != "" && g.AdminTokenFile != "" {

@@ -2,7 +2,6 @@ package tracing
 
 import (
 	"context"
-	"net/http"
 	"strings"
 
 	"go.opentelemetry.io/otel/propagation"
@@ -26,10 +25,6 @@ func ParseContext(traceparent, tracestate, xray string) Context {
 		return c
 	}
 	return parseXRay(xray)
-}
-
-func contextOf(h http.Header) Context {
-	return ParseContext(h.Get("Traceparent"), h.Get("Tracestate"), h.Get("X-Amzn-Trace-Id"))
 }
 
 func parseW3C(traceparent, tracestate string) Context {

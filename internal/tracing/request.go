@@ -44,7 +44,7 @@ type message struct {
 
 // Begin starts recording a request that has the given HTTP headers.
 func Begin(h http.Header) *Request {
-	return &Request{start: time.Now(), caller: contextOf(h)}
+	return &Request{start: time.Now(), caller: ParseContext(h.Get("Traceparent"), h.Get("Tracestate"), h.Get("X-Amzn-Trace-Id"))}
 }
 
 // addWait records a completed wait.

@@ -220,16 +220,10 @@ func (c *Command) verdict(b *report.Bench) error {
 }
 
 func (c *Command) wants(benchmark string) bool {
-	if len(c.Only) == 0 {
-		return true
-	}
-	for _, only := range c.Only {
+	return len(c.Only) == 0 || slices.ContainsFunc(c.Only, func(only string) bool {
 		name, _, _ := strings.Cut(only, "/")
-		if name == benchmark {
-			return true
-		}
-	}
-	return false
+		return name == benchmark
+	})
 }
 
 // profile takes the server's CPU profile over the measured time of one more run, if --profiles is set.

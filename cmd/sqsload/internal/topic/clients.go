@@ -56,17 +56,13 @@ func (c *Connection) Writer(ctx context.Context, queue, codec string) (load.Topi
 	return writer{w}, nil
 }
 
-func libraryMessage(m load.TopicMessage) topicclient.Message {
-	return topicclient.Message{Body: m.Body, GroupID: m.Group, DeduplicationID: m.DeduplicationID, Attributes: m.Attributes, AttributeTypes: m.AttributeTypes}
-}
-
 type writer struct{ *topicclient.Writer }
 
 // Write passes all messages to the library in one call.
 func (w writer) Write(ctx context.Context, messages []load.TopicMessage) error {
 	out := make([]topicclient.Message, len(messages))
 	for i, m := range messages {
-		out[i] = libraryMessage(m)
+		out[i] = topicclient.Message{Body: m.Body, GroupID: m.Group, DeduplicationID: m.DeduplicationID, Attributes: m.Attributes, AttributeTypes: m.AttributeTypes}
 	}
 	return w.Writer.Write(ctx, out...)
 }
