@@ -142,11 +142,9 @@ func (r *replay) plannedPage(ctx context.Context, q *broker.Queue, query admin.M
 
 func (r *replay) Cursor() string { return r.task.Cursor }
 
-// Package movetask looks for this optional interface at run time.
-var _ movetask.Planner = (*replay)(nil)
-
-// Plan implements movetask.Planner.
 func (r *replay) Plan() (plan string, total int64) { return r.task.Plan, r.task.ToMove }
+
+func (*replay) WaitsFor() string { return "" }
 
 func (r *replay) Close() {
 	if r.copier != nil {

@@ -129,8 +129,7 @@ func (m *moveRounds) awaitRest(ctx context.Context) (last bool, err error) {
 	return false, nil
 }
 
-// waitsFor returns what has kept the task from moving a message for over a second, or "".
-func (m *moveRounds) waitsFor() string {
+func (m *moveRounds) WaitsFor() string {
 	switch {
 	case m.waits <= briefWaits:
 		return ""
@@ -141,5 +140,7 @@ func (m *moveRounds) waitsFor() string {
 }
 
 func (m *moveRounds) Cursor() string { return m.task.Cursor }
+
+func (m *moveRounds) Plan() (plan string, total int64) { return "", m.task.ToMove }
 
 func (*moveRounds) Close() {}

@@ -9,12 +9,10 @@ type Rounds interface {
 	Next(ctx context.Context, maxMessages int) (count int, last bool, err error)
 	// Cursor returns the position at which another gateway would continue the task.
 	Cursor() string
-	Close()
-}
-
-// Planner is an optional interface of Rounds that can count the task's messages before it sends them.
-type Planner interface {
 	// Plan returns the encoded set of messages to send and their number, for Task.Plan and Task.ToMove. The encoded
-	// set is "" until a call of Next has counted the messages.
+	// set is "" for a move task, and until a call of Next has counted the messages of a replay.
 	Plan() (plan string, total int64)
+	// WaitsFor returns what has kept the task from moving a message for over a second, or "".
+	WaitsFor() string
+	Close()
 }

@@ -26,11 +26,11 @@ type worker struct {
 	interrupt <-chan struct{}
 	rounds    Rounds
 
-	moved     movedCount
-	cursor    string // where a replay continues after the last batch
-	lastError string // the error of the last batch, or what the task waits for
-	failures  int    // consecutive failed batches
-	reported  time.Time
+	moved    movedCount
+	cursor   string // where a replay continues after the last batch
+	reason   string // the error of the last batch, or what the task waits for
+	failures int    // consecutive failed batches
+	reported time.Time
 }
 
 // work moves the messages of a task until the task finishes, ctx ends, or another gateway
@@ -143,6 +143,7 @@ func (w *worker) supervise(ctx context.Context, maxMessages int) (did round, own
 		var r round
 		began := time.Now()
 		r.moved, r.last, r.err = w.rounds.Next(roundCtx, maxMessages)
+		r.waitsFor = w.rounds.WaitsFor()
 		r.took = time.Since(began)
 		done <- r
 	}()
@@ -176,13 +177,10 @@ func (w *worker) record(ctx context.Context, did *round) {
 	}
 	if did.err == nil {
 		w.failures = 0
-		w.lastError = ""
-		if moves, ok := w.rounds.(*moveRounds); ok {
-			w.lastError = moves.waitsFor()
-		}
+		w.reason = did.waitsFor
 	} else if !did.cancelled {
 		w.failures++
-		w.lastError = describe(did.err)
+		w.reason = describe(did.err)
 		w.log.LogAttrs(ctx, slog.LevelWarn, "moving messages failed", slog.Any("error", did.err), slog.Int("failures", w.failures))
 	}
 	if w.task.Plan != "" {
@@ -196,15 +194,14 @@ func (w *worker) record(ctx context.Context, did *round) {
 // recordPlan stores the set of messages that a replay has just counted, so that a gateway that takes over sends the
 // same messages. It returns false if ctx has ended, or the task has finished or has another owner.
 func (w *worker) recordPlan(ctx context.Context) bool {
-	planner, ok := w.rounds.(Planner)
-	if !ok || w.task.Plan != "" {
+	if w.task.Replay == "" || w.task.Plan != "" {
 		return true
 	}
-	w.task.Plan, w.task.ToMove = planner.Plan()
+	w.task.Plan, w.task.ToMove = w.rounds.Plan()
 	if w.task.Plan == "" {
 		return true
 	}
-	_, ok = w.report(ctx, catalog.Progress{
+	_, ok := w.report(ctx, catalog.Progress{
 		Status: catalog.TaskRunning, Moved: w.moved.confirmed, Cursor: w.cursor, Plan: w.task.Plan, ToMove: w.task.ToMove,
 	})
 	return ok
@@ -214,14 +211,13 @@ func (w *worker) recordPlan(ctx context.Context) bool {
 // moves the same messages.
 // It returns false if ctx has ended, or the task has finished or has another owner.
 func (w *worker) recordEnds(ctx context.Context) bool {
-	moves, ok := w.rounds.(*moveRounds)
-	if !ok || moves.task.Cursor == w.task.Cursor {
+	if w.task.Replay != "" || w.rounds.Cursor() == w.task.Cursor {
 		return true
 	}
 
-	w.task.Cursor = moves.task.Cursor
-	w.task.ToMove = moves.task.ToMove
-	_, ok = w.report(ctx, catalog.Progress{Status: catalog.TaskRunning, Moved: w.moved.confirmed, Cursor: w.task.Cursor, ToMove: w.task.ToMove})
+	w.task.Cursor = w.rounds.Cursor()
+	_, w.task.ToMove = w.rounds.Plan()
+	_, ok := w.report(ctx, catalog.Progress{Status: catalog.TaskRunning, Moved: w.moved.confirmed, Cursor: w.task.Cursor, ToMove: w.task.ToMove})
 	w.reported = time.Now()
 	return ok
 }
@@ -240,7 +236,7 @@ func (w *worker) status() (cancelled, owned bool) {
 // renew reports the progress of the completed batches, which keeps other gateways from taking the task over. It
 // returns false if ctx has ended, or the task has finished or has another owner.
 func (w *worker) renew(ctx context.Context) bool {
-	p := catalog.Progress{Status: catalog.TaskRunning, Moved: w.moved.confirmed, Cursor: w.cursor, Reason: w.lastError}
+	p := catalog.Progress{Status: catalog.TaskRunning, Moved: w.moved.confirmed, Cursor: w.cursor, Reason: w.reason}
 	_, ok := w.report(ctx, p)
 	w.reported = time.Now()
 	return ok
