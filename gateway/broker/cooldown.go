@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"maps"
 	"sync"
 	"time"
 )
@@ -51,11 +52,7 @@ func (c *cooldown) mark(name string) bool {
 
 // evict removes expired names. If that frees too little, it removes all names, so that the scan stays rare. c.mu must be held.
 func (c *cooldown) evict(now time.Time) {
-	for name, at := range c.last {
-		if now.Sub(at) >= c.every {
-			delete(c.last, name)
-		}
-	}
+	maps.DeleteFunc(c.last, func(_ string, at time.Time) bool { return now.Sub(at) >= c.every })
 	if len(c.last) > maxCooling/2 {
 		clear(c.last)
 	}

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -65,11 +66,9 @@ func (g *growth) count(reports []writes.Report) (senders []uint64) {
 
 // forgetOthers drops the totals of gateways that are missing from the reports, such as one that no longer owns the queue.
 func (g *growth) forgetOthers(reports []writes.Report) {
-	for process := range g.totals {
-		if !slices.ContainsFunc(reports, func(r writes.Report) bool { return r.Process == process }) {
-			delete(g.totals, process)
-		}
-	}
+	maps.DeleteFunc(g.totals, func(process uint64, _ writes.Totals) bool {
+		return !slices.ContainsFunc(reports, func(r writes.Report) bool { return r.Process == process })
+	})
 }
 
 // observe records the topic's partitions and detects splits, ignoring outdated layouts. Pass current=true if the layout

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -219,12 +220,7 @@ func (h *Homes) begin(ctx context.Context, to members.ID) (requestCtx context.Co
 }
 
 func (h *Homes) known(id members.ID) bool {
-	for _, m := range h.cluster.Others() {
-		if m.ID == id {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(h.cluster.Others(), func(m members.Member) bool { return m.ID == id })
 }
 
 // Member is one of the gateways.

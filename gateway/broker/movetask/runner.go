@@ -6,6 +6,8 @@ import (
 	"crypto/rand"
 	"errors"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -115,7 +117,9 @@ func (r *Runner) Run(ctx context.Context, mover Mover) error {
 				r.work(ctx, mover, t, interrupt)
 			})
 		}
-		forget(sightings, active)
+		maps.DeleteFunc(sightings, func(id string, _ sighting) bool {
+			return !slices.ContainsFunc(active, func(t catalog.Task) bool { return t.ID == id })
+		})
 		select {
 		case <-ctx.Done():
 			return nil
@@ -139,18 +143,6 @@ func silent(seen map[string]sighting, t catalog.Task, now time.Time) bool {
 		return false
 	}
 	return now.Sub(before.at) >= takeoverAfter
-}
-
-func forget(seen map[string]sighting, active []catalog.Task) {
-	for id := range seen {
-		found := false
-		for i := range active {
-			found = found || active[i].ID == id
-		}
-		if !found {
-			delete(seen, id)
-		}
-	}
 }
 
 // take marks a task as running and returns its wake-up channel, or nil if it is already running.

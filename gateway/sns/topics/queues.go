@@ -3,6 +3,7 @@ package topics
 import (
 	"context"
 	"errors"
+	"maps"
 	"sync"
 	"time"
 
@@ -121,11 +122,8 @@ func (c *queues) noteAbsent(name string) {
 	if c.absent == nil {
 		c.absent = make(map[string]time.Time, 1)
 	}
-	for other, checked := range c.absent { // prune old entries, such as former dead-letter queues
-		if time.Since(checked) >= absentFor {
-			delete(c.absent, other)
-		}
-	}
+	// Prune old entries, such as former dead-letter queues.
+	maps.DeleteFunc(c.absent, func(_ string, checked time.Time) bool { return time.Since(checked) >= absentFor })
 	c.absent[name] = time.Now()
 }
 
