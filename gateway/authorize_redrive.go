@@ -55,7 +55,7 @@ func (s *Server) originsOf(ctx context.Context, q *broker.Queue) (names map[stri
 	names = make(map[string]bool)
 	var cursor []consumer.Position
 	for scanned := int64(0); ctx.Err() == nil; {
-		page, err := s.broker.Peek(ctx, q, forward.Peek{Max: operator.MaxMessageLimit, BodyLimit: 1}, cursor)
+		page, err := s.broker.Peek(ctx, q, forward.Peek{Max: operator.MaxMessageLimit, BodyLimit: 1}, cursor, nil)
 		if err != nil {
 			break
 		}

@@ -22,7 +22,10 @@ type describedOffsets struct {
 // it may start consuming the queue's topic. It avoids that if the YDB consumer might belong to another application.
 func (b *Broker) Counts(ctx context.Context, q *Queue) (consumer.Counts, error) {
 	b.AwaitPublications(ctx, q)
-	return b.counts(ctx, q)
+	if q.sharding == nil {
+		return b.countsAt(ctx, q, nil)
+	}
+	return b.countsAt(ctx, q, b.describeForCount(ctx, q))
 }
 
 // RecentCounts is a cheaper Counts for clients that poll. It caches the topic's offsets for the duration recentFor, and
@@ -81,13 +84,6 @@ func withWrites(described []forward.Offsets, writes []forward.Written) ([]forwar
 	// added.
 	isNewer := func(w forward.Written) bool { return w.Partition > newest }
 	return raised, !slices.ContainsFunc(writes, isNewer)
-}
-
-func (b *Broker) counts(ctx context.Context, q *Queue) (consumer.Counts, error) {
-	if q.sharding == nil {
-		return b.countsAt(ctx, q, nil)
-	}
-	return b.countsAt(ctx, q, b.describeForCount(ctx, q))
 }
 
 // describeForCount fetches a queue's partition offsets. It returns nil after an error, in which case each shard fetches

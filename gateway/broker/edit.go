@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/consumer"
-	"sqsgate/consumer/lease"
 	"sqsgate/gateway/broker/forward"
 	"sqsgate/gateway/operator"
 )
@@ -73,16 +72,6 @@ func byPartition(entries []PageEntry) (runs [][]PageEntry) {
 		runs[i] = append(runs[i], e)
 	}
 	return runs
-}
-
-// edit applies an operator's action to messages of a queue that this gateway owns.
-func (b *Broker) edit(ctx context.Context, q *Queue, e *forward.Edit) (int, error) {
-	action, _ := operator.Find(e.Action) // Edit or validEdit has checked the name.
-	picks := make([]lease.Pick, len(e.Picks))
-	for i, p := range e.Picks {
-		picks[i] = lease.Pick(p)
-	}
-	return b.Consumer.Queue(q.spec).Edit(ctx, action.Input, e.Partition, picks)
 }
 
 func validEdit(e *forward.Edit) bool {

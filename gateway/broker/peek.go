@@ -106,17 +106,16 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 		return nil, fmt.Errorf("%w: %w", consumer.ErrUnavailable, err)
 	}
 
-	spec := q.spec
 	request := consumer.PeekRequest{
 		From: consumer.Position{Partition: p.Partition, Offset: p.Offset}, OnePartition: p.OnePartition,
 		State: lease.State(p.State), Group: p.Group, Blocking: p.Blocking, Max: p.Max,
 		Since: p.Selection.Since, Until: p.Selection.Until, Matcher: matcher, Newest: p.Newest, Share: p.Share,
 	}
 	if p.Ranked {
-		return b.rank(ctx, q, spec, request, p, decoder)
+		return b.rank(ctx, q, request, p, decoder)
 	}
 
-	found, err := b.Consumer.Search(ctx, spec, request)
+	found, err := b.Consumer.Search(ctx, q.spec, request)
 	if err != nil {
 		return nil, err
 	}

@@ -45,13 +45,9 @@ func (s span) contains(at consumer.Position) bool {
 // Peek returns a page of messages without receiving them or starting to consume the topic. Pass the previous page's
 // Cursor to continue, or nil to start. p must satisfy ValidPeek, except that p.Newest is allowed without
 // p.OnePartition.
-func (b *Broker) Peek(ctx context.Context, q *Queue, p forward.Peek, cursor []consumer.Position) (*Peeked, error) {
-	return b.PeekWithin(ctx, q, p, cursor, nil)
-}
-
-// PeekWithin is like Peek, but searches only the given offsets, by partition. Nil means all offsets, and is required
-// with p.Newest or p.Ranked.
-func (b *Broker) PeekWithin(ctx context.Context, q *Queue, p forward.Peek, cursor []consumer.Position, within map[int64]consumer.Span) (*Peeked, error) {
+//
+// It searches only the offsets in within, by partition. Nil means all offsets, and is required with p.Newest or p.Ranked.
+func (b *Broker) Peek(ctx context.Context, q *Queue, p forward.Peek, cursor []consumer.Position, within map[int64]consumer.Span) (*Peeked, error) {
 	if !p.Newest && len(cursor) > 0 {
 		p.Partition, p.Offset = cursor[0].Partition, cursor[0].Offset
 	}
@@ -137,7 +133,7 @@ func clip(spans []span, wanted map[int64]consumer.Span) (clipped []span) {
 	return clipped
 }
 
-// Lineage returns all offsets of the given partitions and of their ancestors, for PeekWithin. A message group is ordered
+// Lineage returns all offsets of the given partitions and of their ancestors, for Peek. A message group is ordered
 // only within those.
 func (q *Queue) Lineage(ctx context.Context, c *consumer.Consumer, partitions []int64) (map[int64]consumer.Span, error) {
 	outlines, err := c.Outlines(ctx, q.spec)

@@ -18,8 +18,8 @@ import (
 const countTime = 4 * time.Second
 
 // rank lists the messages that block FIFO groups in a local shard, highest receive count first.
-func (b *Broker) rank(ctx context.Context, q *Queue, spec consumer.Spec, r consumer.PeekRequest, p *forward.Peek, decoder *codec.Decoder) (*Page, error) {
-	found, complete, err := b.Consumer.Rank(ctx, spec, r, p.CountOnly)
+func (b *Broker) rank(ctx context.Context, q *Queue, r consumer.PeekRequest, p *forward.Peek, decoder *codec.Decoder) (*Page, error) {
+	found, complete, err := b.Consumer.Rank(ctx, q.spec, r, p.CountOnly)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/consumer/lease"
+	"sqsgate/gateway/operator"
 )
 
 // perform runs an operation in this process.
@@ -145,7 +147,12 @@ func (b *Broker) runPeek(ctx context.Context, q *Queue, op operation) outcome {
 }
 
 func (b *Broker) runEdit(ctx context.Context, q *Queue, op operation) outcome {
-	changed, err := b.edit(ctx, q, op.edit)
+	action, _ := operator.Find(op.edit.Action) // Edit or validEdit has checked the name.
+	picks := make([]lease.Pick, len(op.edit.Picks))
+	for i, p := range op.edit.Picks {
+		picks[i] = lease.Pick(p)
+	}
+	changed, err := b.Consumer.Queue(q.spec).Edit(ctx, action.Input, op.edit.Partition, picks)
 	return outcome{moved: changed, err: err}
 }
 

@@ -159,7 +159,7 @@ func (o *Overview) peek(ctx context.Context, q *broker.Queue, query *admin.Messa
 	return o.peekWithin(ctx, q, query, p, nil)
 }
 
-// peekWithin is like peek, but searches only some offsets. See broker.Broker.PeekWithin.
+// peekWithin is like peek, but searches only some offsets. See broker.Broker.Peek.
 func (o *Overview) peekWithin(ctx context.Context, q *broker.Queue, query *admin.MessageQuery, p forward.Peek, within map[int64]consumer.Span) (*broker.Peeked, error) {
 	if err := completePeek(&p, q, query); err != nil {
 		return nil, err
@@ -168,7 +168,7 @@ func (o *Overview) peekWithin(ctx context.Context, q *broker.Queue, query *admin
 	if err != nil {
 		return nil, err
 	}
-	page, err := o.broker.PeekWithin(ctx, q, p, cursor, within)
+	page, err := o.broker.Peek(ctx, q, p, cursor, within)
 	if errors.Is(err, consumer.ErrNoPartition) {
 		return nil, invalidQuery("the queue has no partition %d", p.Partition)
 	}
