@@ -58,10 +58,6 @@ func (v consoleView) TopicARN(name string) string { return v.server.sns.TopicARN
 
 func (v consoleView) WatchReaders() *depth.Watch { return depth.NewWatch(v.Broker) }
 
-func (v consoleView) DescribeWithoutConsumers(ctx context.Context, name string) (*admin.Queue, error) {
-	return overview.DescribeWithoutConsumers(ctx, v.Overview, name)
-}
-
 func (v consoleView) Call(r *http.Request, record audit.Event, params map[string]any) error {
 	return v.runSQS(v.newCall(r, record.Action, wire.JSON), record, params)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"sync"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/broker"
 	"sqsgate/gateway/broker/forward"
-	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/operator"
 )
 
@@ -61,14 +59,6 @@ func (o *Overview) CopyWarnings(ctx context.Context, name string, c operator.Cop
 		warnings = append(warnings, fmt.Sprintf("The messages have more than %d source queues, and only that many were checked for other consumers.", len(found)))
 	}
 	return warnings, nil
-}
-
-// taskWarnings calls CopyWarnings for a move task or a replay. It ignores errors, because an invalid task fails when it runs.
-func taskWarnings(ctx context.Context, o *Overview, t *catalog.Task) []string {
-	values, _ := url.ParseQuery(t.Replay)
-	query, _ := admin.ParseMessageQuery(values, time.Time{})
-	warnings, _ := o.CopyWarnings(ctx, t.Source, operator.Copies{To: t.Destination, Replay: t.Replay != "", Since: query.Since})
-	return warnings
 }
 
 // originsOf returns the source queues of the messages to be copied, with lower bounds for their send times.

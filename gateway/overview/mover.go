@@ -2,11 +2,15 @@ package overview
 
 import (
 	"context"
+	"net/url"
+	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/gateway/admin"
 	"sqsgate/gateway/broker"
 	"sqsgate/gateway/broker/movetask"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/operator"
 )
 
 // Mover does the work of a movetask.Runner: it moves messages between queues, and opens replays.
@@ -72,12 +76,15 @@ func (m *Mover) VisibleMessages(ctx context.Context, name string) (int64, error)
 }
 
 // TaskWarnings returns warnings that name the other consumers that will also get the messages of a move task or a
-// replay. A movetask.Runner logs them.
+// replay. A movetask.Runner logs them. It ignores errors, because an invalid task fails when it runs.
 func (m *Mover) TaskWarnings(ctx context.Context, t catalog.Task) []string {
-	return taskWarnings(ctx, m.overview, &t)
+	values, _ := url.ParseQuery(t.Replay)
+	query, _ := admin.ParseMessageQuery(values, time.Time{})
+	warnings, _ := m.overview.CopyWarnings(ctx, t.Source, operator.Copies{To: t.Destination, Replay: t.Replay != "", Since: query.Since})
+	return warnings
 }
 
-// OpenReplay implements movetask.Mover.
+// OpenReplay prepares to run a replay task batch by batch. It implements movetask.Mover.
 func (m *Mover) OpenReplay(t catalog.Task, resumed bool) movetask.Rounds {
-	return openReplay(m.overview, t, resumed)
+	return &replay{overview: m.overview, task: t, resumed: resumed}
 }

@@ -83,9 +83,9 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 	return o.describe(ctx, name, true)
 }
 
-// DescribeWithoutConsumers is like Overview.Describe, but omits the topic's consumers and the read quota warning,
+// DescribeWithoutConsumers is like Describe, but omits the topic's consumers and the read quota warning,
 // which depends on them.
-func DescribeWithoutConsumers(ctx context.Context, o *Overview, name string) (*admin.Queue, error) {
+func (o *Overview) DescribeWithoutConsumers(ctx context.Context, name string) (*admin.Queue, error) {
 	return o.describe(ctx, name, false)
 }
 

@@ -11,7 +11,6 @@ import (
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/broker"
 	"sqsgate/gateway/broker/forward"
-	"sqsgate/gateway/broker/movetask"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/operator"
 	"sqsgate/partition"
@@ -19,12 +18,6 @@ import (
 
 // replayRoundTimeout limits the time for finding and resending one batch of deleted messages.
 const replayRoundTimeout = time.Minute
-
-// openReplay prepares to run a replay task batch by batch (see movetask.Mover). It is not a method, because
-// Overview's methods become part of package gateway's public API.
-func openReplay(o *Overview, t catalog.Task, resumed bool) movetask.Rounds {
-	return &replay{overview: o, task: t, resumed: resumed}
-}
 
 // replay resends the deleted messages that a query finds, page by page. Unless the task already lists the offset ranges
 // to resend, a first pass collects them.
