@@ -50,7 +50,7 @@ func checkIDs(count int, idOf func(int) string, entry string) error {
 	}
 	for i := range count {
 		id := idOf(i)
-		if !simple(id) || len(id) > MaxBatchIDLength {
+		if !IsIdentifier(id) || len(id) > MaxBatchIDLength {
 			return Errorf(InvalidBatchEntryID, "A batch entry id can only contain alphanumeric characters, hyphens and underscores. It can be at most %d letters long.", MaxBatchIDLength)
 		}
 	}

@@ -45,9 +45,9 @@ func CheckNewName(name string, fifo bool) error {
 		ok = ValidName(name) && (IsFIFOName(name) == fifo || fifoByConsumer)
 	case fifo:
 		base, suffixed := strings.CutSuffix(name, fifoSuffix)
-		ok = suffixed && len(name) <= MaxQueueNameLength && simple(base)
+		ok = suffixed && len(name) <= MaxQueueNameLength && IsIdentifier(base)
 	default:
-		ok = len(name) <= MaxQueueNameLength && simple(name)
+		ok = len(name) <= MaxQueueNameLength && IsIdentifier(name)
 	}
 	if ok {
 		return nil
@@ -83,29 +83,29 @@ func validPart(part string) bool {
 		return false
 	}
 	for i := range len(part) {
-		c := part[i]
-		punctuation := c == '-' || c == '_' || c == '.'
-		if !alphanumeric(c) && !punctuation {
+		if c := rune(part[i]); c != '.' && !IsIdentifierChar(c) {
 			return false
 		}
 	}
 	return true
 }
 
-// simple reports whether s is one or more of [A-Za-z0-9_-], the alphabet of queue
-// names and batch entry IDs.
-func simple(s string) bool {
+// IsIdentifier reports whether s is one or more of [A-Za-z0-9_-], the alphabet of queue
+// names, SNS topic names and batch entry IDs.
+func IsIdentifier(s string) bool {
 	for i := range len(s) {
-		if c := s[i]; !alphanumeric(c) && c != '-' && c != '_' {
+		if !IsIdentifierChar(rune(s[i])) {
 			return false
 		}
 	}
 	return s != ""
 }
 
-func alphanumeric(c byte) bool {
+// IsIdentifierChar reports whether IsIdentifier accepts a character.
+func IsIdentifierChar(c rune) bool {
 	lower := c >= 'a' && c <= 'z'
 	upper := c >= 'A' && c <= 'Z'
 	digit := c >= '0' && c <= '9'
-	return lower || upper || digit
+	punctuation := c == '-' || c == '_'
+	return lower || upper || digit || punctuation
 }

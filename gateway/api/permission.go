@@ -67,7 +67,7 @@ func CheckPermission(r *AddPermissionRequest) error {
 		return Missing("AWSAccountIds")
 	case len(r.Actions) == 0:
 		return Missing("Actions")
-	case len(r.Label) > maxLabelLength || !simple(r.Label):
+	case len(r.Label) > maxLabelLength || !IsIdentifier(r.Label):
 		return InvalidValue("Label", r.Label, "Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length.")
 	case len(r.Actions) > maxPolicyActions:
 		return Errorf(OverLimit, "%d Actions were found, maximum allowed is %d.", len(r.Actions), maxPolicyActions)

@@ -19,7 +19,7 @@ func CheckReceive(r *ReceiveMessageRequest, fifo bool) error {
 		}
 	}
 	// Some clients send an attempt ID to every queue. Standard queues ignore it.
-	if fifo && r.AttemptID.Set && !validID(r.AttemptID.Value) {
+	if fifo && r.AttemptID.Set && !ValidID(r.AttemptID.Value) {
 		return invalidID("ReceiveRequestAttemptId", r.AttemptID.Value)
 	}
 	return nil

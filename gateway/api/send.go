@@ -74,7 +74,7 @@ func checkDelay(delay Int, fifo bool) error {
 
 func checkFIFO(e *SendEntry, r SendRules) error {
 	// Standard queues accept a group ID too: it names the tenant of a fair queue.
-	if e.GroupID.Set && !validID(e.GroupID.Value) {
+	if e.GroupID.Set && !ValidID(e.GroupID.Value) {
 		return invalidID("MessageGroupId", e.GroupID.Value)
 	}
 	if !r.FIFO {
@@ -92,7 +92,7 @@ func checkFIFO(e *SendEntry, r SendRules) error {
 		}
 		return &Error{Kind: InvalidParameterValue, Message: noDeduplicationText}
 	}
-	if !validID(e.DeduplicationID.Value) {
+	if !ValidID(e.DeduplicationID.Value) {
 		return invalidID("MessageDeduplicationId", e.DeduplicationID.Value)
 	}
 	return nil
@@ -102,5 +102,5 @@ func invalidID(parameter, value string) error {
 	return InvalidValue(parameter, value, parameter+" "+limits.IDText)
 }
 
-// validID reports whether id consists of 1-128 ASCII letters, digits and punctuation characters.
-func validID(id string) bool { return limits.ValidID(id) }
+// ValidID reports whether a text can be a message group ID, a deduplication ID or a receive attempt ID.
+func ValidID(id string) bool { return limits.ValidID(id) }

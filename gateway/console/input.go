@@ -148,7 +148,7 @@ func (in input) messageIDs() map[string]string {
 			continue
 		}
 		ids[field] = id
-		if len(id) > api.MaxGroupIDLength || strings.ContainsFunc(id, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		if !api.ValidID(id) {
 			in.reject(field, "Use up to %d ASCII letters, digits and punctuation marks, without spaces.", api.MaxGroupIDLength)
 		}
 	}

@@ -1,6 +1,10 @@
 package sns
 
-import "strings"
+import (
+	"strings"
+
+	"sqsgate/gateway/api"
+)
 
 const (
 	// MaxNameLength bounds a topic's name, including the FIFO suffix.
@@ -16,26 +20,7 @@ func IsFIFO(name string) bool { return strings.HasSuffix(name, fifoSuffix) }
 
 // ValidName reports whether a topic can have this name.
 func ValidName(name string) bool {
-	return len(name) <= MaxNameLength && isIdentifier(strings.TrimSuffix(name, fifoSuffix))
-}
-
-// isIdentifier reports whether s consists of one or more ASCII letters, digits, hyphens and underscores.
-func isIdentifier(s string) bool {
-	for i := range len(s) {
-		if !isIdentifierChar(rune(s[i])) {
-			return false
-		}
-	}
-	return s != ""
-}
-
-func isIdentifierChar(c rune) bool {
-	lower := c >= 'a' && c <= 'z'
-	upper := c >= 'A' && c <= 'Z'
-	digit := c >= '0' && c <= '9'
-	punctuation := c == '-' || c == '_'
-	alphanumeric := lower || upper || digit
-	return alphanumeric || punctuation
+	return len(name) <= MaxNameLength && api.IsIdentifier(strings.TrimSuffix(name, fifoSuffix))
 }
 
 // ARN is a parsed arn:PARTITION:sns:REGION:ACCOUNT:TOPIC. The ARN of a subscription also has :ID.
@@ -76,7 +61,7 @@ func ParseSubscriptionARN(text string) (ARN, error) {
 
 func validSubscriptionID(id string) bool {
 	const uuidLength = 36
-	return len(id) <= uuidLength && isIdentifier(id)
+	return len(id) <= uuidLength && api.IsIdentifier(id)
 }
 
 // parseARN returns the whole resource as the Topic. It does not allocate, because Publish calls it.

@@ -50,7 +50,7 @@ func checkAttributeName(name string) error {
 		return Errorf(ParameterValueInvalid, "The message attribute name '%s' is reserved. Use the Subject parameter.", name)
 	}
 	for _, c := range name {
-		if c != '.' && !isIdentifierChar(c) {
+		if c != '.' && !api.IsIdentifierChar(c) {
 			return Errorf(ParameterValueInvalid, "Invalid non-alphanumeric character '#x%X' was found in the message attribute name. "+
 				"Can only include alphanumeric characters, hyphens, underscores, or dots.", c)
 		}

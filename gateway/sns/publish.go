@@ -74,11 +74,7 @@ func checkMessageIDs(e *Entry, fifo, contentBased bool) error {
 }
 
 func checkMessageID(parameter string, id api.Text) error {
-	if !id.Set {
-		return nil
-	}
-	unprintable := func(r rune) bool { return r <= ' ' || r > '~' }
-	if id.Value == "" || len(id.Value) > api.MaxGroupIDLength || strings.ContainsFunc(id.Value, unprintable) {
+	if id.Set && !api.ValidID(id.Value) {
 		return Invalid("%[1]s Reason: %[1]s can only include alphanumeric and punctuation characters. 1 to 128 in length.", parameter)
 	}
 	return nil
@@ -118,7 +114,7 @@ func CheckBatch(entries []Entry, maxBytes int) error {
 		switch {
 		case len(id) > api.MaxBatchIDLength:
 			return Errorf(InvalidBatchEntryID, "The Id of a batch entry in the batch request is too long: %.256s", id)
-		case !isIdentifier(id):
+		case !api.IsIdentifier(id):
 			return Errorf(InvalidBatchEntryID, "The Id of a batch entry in the batch request contains an impermissible character: %s", id)
 		}
 		for j := range i {
