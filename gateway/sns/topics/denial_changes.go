@@ -6,8 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns/fanout"
 	"sqsgate/internal/retry"
@@ -37,30 +35,18 @@ func (k *denialKeeper) beforeChange(ctx context.Context, before, after *catalog.
 
 	var mu sync.Mutex
 	var remaining []func(context.Context)
-	var g errgroup.Group
-	g.SetLimit(recordsAtOnce)
-	for _, to := range k.s.index.destinationsOn(pathOf(before.Name)) {
-		g.Go(func() error {
-			if rest := k.prepare(preparing, to, before, after, waitUntil); rest != nil {
-				mu.Lock()
-				defer mu.Unlock()
-				remaining = append(remaining, rest)
-			}
-			return nil
-		})
-	}
-	_ = g.Wait() // There are no errors.
+	concurrently(k.s.index.destinationsOn(pathOf(before.Name)), recordsAtOnce, func(_ int, to destination) {
+		if rest := k.prepare(preparing, to, before, after, waitUntil); rest != nil {
+			mu.Lock()
+			defer mu.Unlock()
+			remaining = append(remaining, rest)
+		}
+	})
 
 	return func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 		defer cancel()
-		for _, rest := range remaining {
-			g.Go(func() error {
-				rest(ctx)
-				return nil
-			})
-		}
-		_ = g.Wait() // There are no errors.
+		concurrently(remaining, recordsAtOnce, func(_ int, rest func(context.Context)) { rest(ctx) })
 	}
 }
 

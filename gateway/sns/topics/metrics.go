@@ -2,12 +2,12 @@ package topics
 
 import (
 	"context"
+	"maps"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"golang.org/x/sync/errgroup"
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
@@ -70,18 +70,12 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 		topic := subscriptionOf(q).Topic
 		byTopic[topic] = append(byTopic[topic], q)
 	}
-	var topics errgroup.Group
-	topics.SetLimit(countsAtOnce)
-	for topic, subs := range byTopic {
-		topics.Go(func() error {
-			report := func() (*Report, error) { return m.s.Report(ctx, entry.Topic(topic), fanout.AllSubscriptions), nil }
-			for _, status := range m.s.statuses(ctx, subs, report) {
-				m.collect(out, topic, &status)
-			}
-			return nil
-		})
-	}
-	_ = topics.Wait() // there are no errors
+	concurrently(slices.Collect(maps.Keys(byTopic)), countsAtOnce, func(_ int, topic string) {
+		report := func() (*Report, error) { return m.s.Report(ctx, entry.Topic(topic), fanout.AllSubscriptions), nil }
+		for _, status := range m.s.statuses(ctx, byTopic[topic], report) {
+			m.collect(out, topic, &status)
+		}
+	})
 }
 
 func (m *metrics) collect(out chan<- prometheus.Metric, topic string, status *Status) {

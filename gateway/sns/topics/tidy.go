@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns/fanout"
 	"sqsgate/internal/ondemand"
@@ -88,16 +86,8 @@ func (t *tidier) run() {
 	}
 	t.noteDenied()
 
-	var g errgroup.Group
-	g.SetLimit(lookupsAtOnce)
 	topics, _ := t.due.take()
-	for _, topic := range topics {
-		g.Go(func() error {
-			t.tidyTopic(topic)
-			return nil
-		})
-	}
-	_ = g.Wait() // There are no errors.
+	concurrently(topics, lookupsAtOnce, func(_ int, topic string) { t.tidyTopic(topic) })
 }
 
 // tidyTopic tidies the subscriptions of an SNS topic. What it leaves undone after a failure, the next review requests again.
@@ -116,15 +106,7 @@ func (t *tidier) tidyTopic(topic string) {
 		partitions, _ = t.s.entries.Partitions(ctx, topic) // Without them, nothing is removed.
 	}
 
-	var g errgroup.Group
-	g.SetLimit(lookupsAtOnce)
-	for i := range untidy {
-		g.Go(func() error {
-			t.tidy(ctx, &untidy[i], partitions)
-			return nil
-		})
-	}
-	_ = g.Wait() // There are no errors.
+	concurrently(untidy, lookupsAtOnce, func(_ int, sub catalog.Queue) { t.tidy(ctx, &sub, partitions) })
 }
 
 // hasPast reports whether a subscription stores anything that only a backlog needs.
