@@ -9,7 +9,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns/fanout"
 	"sqsgate/internal/sns/entry"
@@ -104,9 +103,6 @@ func (s *Service) owned() []catalog.Queue {
 			return routers[q.Incarnation] == nil
 		}
 		topic, _, ok := s.entries.Cached(entry.Topic(sub.Topic))
-		if !ok {
-			return true
-		}
-		return !s.opts.Homes.Here(new(specOf(&topic, consumer.Settings{})).Key())
+		return !ok || !s.owns(&topic)
 	})
 }

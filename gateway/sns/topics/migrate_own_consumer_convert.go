@@ -97,8 +97,7 @@ func (c *converter) convert(ctx context.Context, g *gate) {
 		defer endTurn()
 		defer time.AfterFunc(conversionTurn, endTurn).Stop()
 	}
-	sub := subscriptionOf(g.sub)
-	log := c.s.opts.Logger.With(slog.String("sns_topic", sub.Topic), slog.String("queue", sub.Queue))
+	log := entry.Logger(c.s.opts.Logger, g.sub.Name)
 	var line repeats.Line
 	for waits := 0; c.open()[g.sub.Incarnation] == g; waits++ {
 		err := c.advance(ctx, g)

@@ -6,7 +6,6 @@ package topics
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"maps"
 	"sync/atomic"
 
@@ -22,10 +21,8 @@ import (
 type router struct {
 	s        *Service
 	created  catalog.Queue // the entry as it was when the router was made
-	sub      Subscription  // its Attributes may be stale; use settings
 	start    map[int64]int64
 	topic    catalog.Queue // the SNS topic's entry, from which Publish also derives the IDs
-	log      *slog.Logger
 	delivery *fanout.Subscription
 	parsed   atomic.Pointer[parsedSettings]
 }
@@ -37,16 +34,12 @@ type parsedSettings struct {
 
 // newRouter returns nil if the subscription has been deleted.
 func (s *Service) newRouter(q *catalog.Queue) *router {
-	sub := subscriptionOf(*q)
-	topic, _, _ := s.entries.Cached(entry.Topic(sub.Topic))
+	topic, _, _ := s.entries.Cached(entry.Topic(subscriptionOf(*q).Topic))
 	now, start, ok := s.entries.Cached(q.Name)
 	if !ok || now.Incarnation != q.Incarnation {
 		return nil
 	}
-	return &router{
-		s: s, created: *q, sub: sub, start: start, topic: topic, delivery: s.newSubscription(q),
-		log: s.opts.Logger.With(slog.String("sns_topic", sub.Topic), slog.String("queue", sub.Queue)),
-	}
+	return &router{s: s, created: *q, start: start, topic: topic, delivery: s.newSubscription(q)}
 }
 
 // entry returns the subscription's current entry, or false if it has been deleted.

@@ -97,9 +97,8 @@ func New(o Options) *Service {
 	s.denials = &denialKeeper{s: s, started: time.Now()}
 	s.tidier = newTidier(s)
 	s.budget = fanout.NewBudget(cmp.Or(o.DeliveryBytes, fanout.DefaultBytes))
-	hasQueue := func(name string) bool { return s.opts.Catalog.SNS().HasQueue(name) }
-	s.rechecks = newRechecks(hasQueue)
-	s.urgentRechecks = newRechecks(hasQueue)
+	s.rechecks = newRechecks(s.entries.HasQueue)
+	s.urgentRechecks = newRechecks(s.entries.HasQueue)
 	s.fanOuts = make(map[uint64]*fanout.Topic)
 	s.task = ondemand.New(s.run)
 	s.converter = newConverter(s)

@@ -1,17 +1,16 @@
 package topics
 
 import (
-	"log/slog"
 	"time"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/sns/fanout"
+	"sqsgate/internal/sns/entry"
 )
 
 func (s *Service) newSubscription(q *catalog.Queue) *fanout.Subscription {
-	sub := subscriptionOf(*q)
 	targets := &queues{
 		catalog:        s.opts.Catalog,
 		denials:        s.denials,
@@ -20,8 +19,7 @@ func (s *Service) newSubscription(q *catalog.Queue) *fanout.Subscription {
 		rechecks:       s.rechecks,
 		urgentRechecks: s.urgentRechecks,
 	}
-	log := s.opts.Logger.With(slog.String("sns_topic", sub.Topic), slog.String("queue", sub.Queue))
-	return fanout.NewSubscription(targets, s.opts.Clock, log)
+	return fanout.NewSubscription(targets, s.opts.Clock, entry.Logger(s.opts.Logger, q.Name))
 }
 
 func (s *Service) settingsOf(q *catalog.Queue) *fanout.Settings {
