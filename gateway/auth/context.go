@@ -28,11 +28,8 @@ type decisionKey struct {
 // requestOf builds the policy.Request against which policies are evaluated for a call.
 func (g *Guard) requestOf(c *Request, key *decisionKey) *policy.Request {
 	r := &policy.Request{
-		Action: key.action, Account: g.opts.Account, Region: g.opts.Region, Time: c.Start,
+		Action: qualified(key.action), Account: g.opts.Account, Region: g.opts.Region, Time: c.Start,
 		PrincipalARN: g.CallerARN(c), User: key.user, SourceIP: key.client, Secure: key.secure,
-	}
-	if !strings.HasPrefix(r.Action, sns.ActionPrefix) {
-		r.Action = "sqs:" + r.Action
 	}
 	if key.source != "" {
 		r.SourceARN = g.Policies.queueARN(key.source)

@@ -36,9 +36,6 @@ func (p *Policies) CheckChange(declared []catalog.Queue) error {
 	if unchanged || !o.enforcesPolicies() {
 		return nil
 	}
-	if o.Policies == ModeAudit { // What this mode only logs does no harm.
-		o.Policies = ModeDeny
-	}
 
 	former := o
 	former.Account = recorded.Account

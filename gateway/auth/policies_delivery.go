@@ -45,11 +45,7 @@ func (p *Policies) DeliveryDenial(topic, queue string, find func(name string) (c
 // deliveryTo returns the policy of q, and the policy.Request for an SNS delivery to it.
 func (p *Policies) deliveryTo(topic string, q *catalog.Queue) (*policy.Policy, *policy.Request) {
 	o := p.opts
-	compiled := new(policy.Policy)
-	if text := q.Attributes[api.AttrPolicy]; text != "" {
-		compiled, _ = p.compile(api.Service, text) // An invalid policy can still be evaluated.
-	}
-	return compiled, &policy.Request{
+	return p.compiledOf(q), &policy.Request{
 		Action: "sqs:SendMessage", Service: "sns.amazonaws.com", SourceARN: sns.TopicARN(o.Region, o.Account, topic),
 		Account: o.Account, Region: o.Region, Time: o.Now(), Secure: true,
 		Resource: p.queueARN(q.Name), ResourceTags: q.Tags, Constants: p.constants,

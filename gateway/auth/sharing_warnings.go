@@ -117,13 +117,11 @@ func (p *Policies) redriveWarnings(q *catalog.Queue) []string {
 // denyWarnings returns a warning for each Deny in the Policy of q that also affects another queue or SNS topic on its
 // YDB topic; see Guard.deniedByOthers.
 func (p *Policies) denyWarnings(q *catalog.Queue, users []*catalog.Queue) (warnings []string) {
-	text := q.Attributes[api.AttrPolicy]
-	if text == "" || len(users) < 2 || p.opts.Policies == ModeOff {
+	if q.Attributes[api.AttrPolicy] == "" || len(users) < 2 || p.opts.Policies == ModeOff {
 		return nil
 	}
-	service, arn := p.resourceOf(q)
-	compiled, _ := p.compile(service, text) // An invalid policy can still be evaluated.
-	for _, s := range compiled.Denials(arn) {
+	_, arn := p.resourceOf(q)
+	for _, s := range p.compiledOf(q).Denials(arn) {
 		deniesUse := slices.ContainsFunc([]use{reading, writing, configuring}, func(u use) bool {
 			action, _ := u.on(q)
 			return s.ConcernsCallers(qualified(action))
