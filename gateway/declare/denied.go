@@ -26,53 +26,54 @@ import (
 // the gateway lacks a YDB permission. [Declarer.RetryDeniedPeriods] retries that change.
 var ErrPeriodDenied = errors.New("a declared MessageRetentionPeriod is denied")
 
-// deniedPeriod is a configured change of MessageRetentionPeriod that YDB denied for lack of permission.
-type deniedPeriod struct {
-	stored catalog.Queue // at the time of the denial
+// periodChange is a configured change of the MessageRetentionPeriod of a queue or subscription that is left for later:
+// it lowers the period, or YDB has denied it for lack of permission.
+type periodChange struct {
+	stored catalog.Queue // when the change was planned or denied
 	step   map[string]string
 	set    attributeSetter
 }
 
 // isLonger reports whether the denied MessageRetentionPeriod is longer than the stored one, so that messages can expire
 // earlier than configured.
-func (d *deniedPeriod) isLonger() bool {
+func (d *periodChange) isLonger() bool {
 	return api.QueueInt(d.step, api.AttrRetention) > api.QueueInt(d.stored.Attributes, api.AttrRetention)
 }
 
 // isOutdated reports whether the queue or subscription was deleted, or its MessageRetentionPeriod changed, after
 // YDB denied the change.
-func (d *deniedPeriod) isOutdated(now *catalog.Queue) bool {
+func (d *periodChange) isOutdated(now *catalog.Queue) bool {
 	return now.Incarnation != d.stored.Incarnation || now.Attributes[api.AttrRetention] != d.stored.Attributes[api.AttrRetention]
 }
 
 // periodDenials holds the latest retention change that YDB denied for each queue or subscription.
 type periodDenials struct {
 	mu     sync.Mutex
-	byName map[string]deniedPeriod
+	byName map[string]periodChange
 }
 
 // note records a denied retention change, and reports whether it differs from the one already recorded.
-func (p *periodDenials) note(d deniedPeriod) bool {
+func (p *periodDenials) note(d periodChange) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
 	if p.byName == nil {
-		p.byName = map[string]deniedPeriod{}
+		p.byName = map[string]periodChange{}
 	}
 	earlier, known := p.byName[d.stored.Name]
 	p.byName[d.stored.Name] = d
 	return !known || earlier.isOutdated(&d.stored) || !maps.Equal(earlier.step, d.step)
 }
 
-func (p *periodDenials) all() []deniedPeriod {
+func (p *periodDenials) all() []periodChange {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Collect(maps.Values(p.byName))
 }
 
 // unappliedPeriods returns the retention changes that YDB denied and that are still pending.
-func (s *Declarer) unappliedPeriods() []deniedPeriod {
-	return slices.DeleteFunc(s.denials.all(), func(d deniedPeriod) bool { return d.isOutdated(new(s.storedEntry(d.stored.Name))) })
+func (s *Declarer) unappliedPeriods() []periodChange {
+	return slices.DeleteFunc(s.denials.all(), func(d periodChange) bool { return d.isOutdated(new(s.storedEntry(d.stored.Name))) })
 }
 
 // DeniedPeriods names the queues and subscriptions whose declared MessageRetentionPeriod was denied by YDB, and has
@@ -112,7 +113,7 @@ func (s *Declarer) RetryDeniedPeriods(ctx context.Context) {
 // applyDeclared sets a group of configured attributes. If YDB denies a change of MessageRetentionPeriod, it returns
 // nil, so that the remaining attributes are still set. A denied increase is reported later by postponedError.
 func (r *attempt) applyDeclared(ctx context.Context, name string, step map[string]string, set attributeSetter) error {
-	d := deniedPeriod{stored: r.storedEntry(name), step: step, set: set}
+	d := periodChange{stored: r.storedEntry(name), step: step, set: set}
 	err := r.applyStep(ctx, name, step, set)
 	if _, setsPeriod := step[api.AttrRetention]; !setsPeriod || !lacksRight(err) {
 		return err
@@ -151,7 +152,7 @@ func lacksRight(err error) bool {
 	return hidden || ydb.Denied(err)
 }
 
-func (r *attempt) warnOfDenial(d *deniedPeriod, cause error) {
+func (r *attempt) warnOfDenial(d *periodChange, cause error) {
 	effect := "the stored period applies, and the next start tries again"
 	if d.isLonger() {
 		effect = "the stored period applies, and the gateway keeps trying"

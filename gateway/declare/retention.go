@@ -30,13 +30,6 @@ const (
 	shorteningsAtOnce = 8
 )
 
-// shortening is a configured change that lowers the MessageRetentionPeriod of a queue or subscription.
-type shortening struct {
-	stored catalog.Queue
-	step   map[string]string
-	set    attributeSetter
-}
-
 // needsGuard reports whether an attribute change must wait for a backlog check, because it shortens the
 // MessageRetentionPeriod of a queue or subscription that is in use. A queue that gets dead letters or SNS messages is
 // in use even if it was never loaded.
@@ -46,7 +39,7 @@ func (r *attempt) needsGuard(ctx context.Context, step map[string]string, stored
 	return shortens && (!r.opts.Catalog.IsUntouched(ctx, stored) || r.broker.IsTarget(stored.Name))
 }
 
-func (r *attempt) postponeShortening(s shortening) {
+func (r *attempt) postponeShortening(s periodChange) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.shortenings = append(r.shortenings, s)
@@ -55,7 +48,7 @@ func (r *attempt) postponeShortening(s shortening) {
 // shortenRetentions applies the postponed reductions of MessageRetentionPeriod to the queues and
 // subscriptions that have no backlog.
 func (r *attempt) shortenRetentions(ctx context.Context) error {
-	slices.SortFunc(r.shortenings, func(a, b shortening) int { return strings.Compare(a.stored.Name, b.stored.Name) })
+	slices.SortFunc(r.shortenings, func(a, b periodChange) int { return strings.Compare(a.stored.Name, b.stored.Name) })
 
 	jobs := make([]job, len(r.shortenings))
 	for i, s := range r.shortenings {
@@ -69,7 +62,7 @@ func (r *attempt) shortenRetentions(ctx context.Context) error {
 	return r.runStage("shorter retention periods", min(r.atOnce, shorteningsAtOnce), jobs)
 }
 
-func (r *attempt) shorten(ctx context.Context, s *shortening) error {
+func (r *attempt) shorten(ctx context.Context, s *periodChange) error {
 	if err := r.requireClock(ctx); err != nil {
 		return err
 	}
@@ -152,7 +145,7 @@ func (r *attempt) checkAge(ctx context.Context, q *catalog.Queue, limit time.Dur
 // storeKeptDefault sets MessageRetentionPeriod to its default explicitly, after a backlog has prevented applying a
 // shorter value. Without the attribute, the gateway would not raise the retention of another application's topic, which
 // may be shorter than either value. It stores nothing if the default would expire a message.
-func (r *attempt) storeKeptDefault(ctx context.Context, s *shortening) {
+func (r *attempt) storeKeptDefault(ctx context.Context, s *periodChange) {
 	if s.stored.OnOwnTopic() || r.storedEntry(s.stored.Name).Attributes[api.AttrRetention] != "" {
 		return
 	}
