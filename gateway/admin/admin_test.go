@@ -109,11 +109,11 @@ func TestReadyzBoundsItsChecks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hang := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
 		start := time.Now()
-		w := get(t, Options{Checks: map[string]Check{"a": hang, "b": hang}, CheckTimeout: 3 * time.Second}, "/readyz")
+		w := get(t, Options{Checks: map[string]Check{"a": hang, "b": hang}}, "/readyz")
 		if w.Code != http.StatusServiceUnavailable {
 			t.Errorf("status %d", w.Code)
 		}
-		if took := time.Since(start); took != 3*time.Second {
+		if took := time.Since(start); took != 2*time.Second {
 			t.Errorf("took %v", took)
 		}
 	})
@@ -191,12 +191,6 @@ func TestPagesOfOtherSites(t *testing.T) {
 		if w.Code != tt.status {
 			t.Errorf("local %v, host %s, site %q: status %d, want %d", tt.local, tt.host, tt.site, w.Code, tt.status)
 		}
-	}
-}
-
-func TestOptionsAreChecked(t *testing.T) {
-	if _, err := New(Options{CheckTimeout: -1}); err == nil {
-		t.Error("a negative timeout was taken")
 	}
 }
 

@@ -9,6 +9,9 @@ import (
 	"time"
 )
 
+// checkTimeout bounds all checks of one request together.
+const checkTimeout = 2 * time.Second
+
 // Check returns nil if its component is ready, and otherwise the reason. It must return
 // when ctx ends.
 type Check func(ctx context.Context) error
@@ -16,7 +19,6 @@ type Check func(ctx context.Context) error
 // readiness serves /readyz.
 type readiness struct {
 	checks   map[string]Check
-	timeout  time.Duration
 	log      *slog.Logger
 	withheld func(*http.Request) string // returns the text that replaces the failure details for a caller, or ""
 }
@@ -49,7 +51,7 @@ func (h *readiness) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // run runs all checks concurrently, so that a check that hangs does not use up the time of the others.
 func (h *readiness) run(ctx context.Context) report {
-	ctx, cancel := context.WithTimeout(ctx, h.timeout)
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	var (
 		wg  sync.WaitGroup
