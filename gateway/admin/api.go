@@ -172,11 +172,7 @@ func (a *queueAPI) gateways(ctx context.Context, r *http.Request) (any, error) {
 	if _, err := parameters(r); err != nil {
 		return nil, err
 	}
-	list, err := a.queues.Gateways(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return list, nil
+	return a.queues.Gateways(ctx)
 }
 
 func (a *queueAPI) list(ctx context.Context, r *http.Request) (any, error) {

@@ -234,14 +234,11 @@ func (p *Preview) Consequences(format func(int64) string) (sentences []string) {
 	return sentences
 }
 
-// replayWarning returns a text that tells the user which of the messages cannot be replayed once they are deleted. It
-// returns "" if there are no messages. The given function formats milliseconds since 1970.
+// replayWarning returns a text that tells the user which of the messages cannot be replayed once they are deleted. The
+// given function formats milliseconds since 1970.
 func (p *Preview) replayWarning(format func(int64) string) string {
 	switch p.Unreplayable {
 	case p.Affected():
-		if p.Affected() == 0 {
-			return ""
-		}
 		return fmt.Sprintf("The selection arrived before %s, so it cannot be replayed afterwards.", format(p.ReplayableSince))
 	case 0:
 		return fmt.Sprintf("The whole selection can be replayed until %s.", format(p.ReplayableUntil))

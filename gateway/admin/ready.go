@@ -37,15 +37,22 @@ func (h *readiness) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			rep.NotReady[name] = text
 		}
 	}
+	status := http.StatusOK
+	if !rep.Ready {
+		status = http.StatusServiceUnavailable
+	}
+	writeReport(w, status, rep)
+}
+
+// writeReport writes the response of /readyz or /queuez.
+func writeReport(w http.ResponseWriter, status int, rep any) {
 	body, err := json.MarshalIndent(rep, "", "  ")
 	if err != nil {
 		panic("admin: a report of strings cannot be encoded: " + err.Error())
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
-	if !rep.Ready {
-		w.WriteHeader(http.StatusServiceUnavailable)
-	}
+	w.WriteHeader(status)
 	_, _ = w.Write(append(body, '\n')) // fails only if the client has disconnected
 }
 
