@@ -216,7 +216,7 @@ func TestMalformedJSONIsNotIndented(t *testing.T) {
 }
 
 // startSampler starts a sampler that stops when the test ends.
-func startSampler(t *testing.T, queues source) *sampler {
+func startSampler(t *testing.T, queues counter) *sampler {
 	t.Helper()
 	testsize.LimitVirtualTime(t)
 

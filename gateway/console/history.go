@@ -125,14 +125,14 @@ func (h *history) record(key queueKey) *record {
 	return r
 }
 
-// tried returns when the last attempt to count a queue's messages began.
-func (h *history) tried(key queueKey) time.Time {
+// recorded returns a copy of a queue's record, or the zero value. The caller must not use its growth, which h.mu guards.
+func (h *history) recorded(key queueKey) record {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if r := h.records[key]; r != nil {
-		return r.tried
+		return *r
 	}
-	return time.Time{}
+	return record{}
 }
 
 // claim reports whether a queue's message counts are due for a refresh. If so, it returns false to other callers for maxAge.
@@ -189,14 +189,7 @@ func (c *chart) add(s sample) {
 	c.points = append(slices.DeleteFunc(c.points, func(p sample) bool { return s.since(p) > chartSpan }), s)
 }
 
-func (h *history) stats(key queueKey) queueStats {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if r := h.records[key]; r != nil {
-		return r.queueStats
-	}
-	return queueStats{}
-}
+func (h *history) stats(key queueKey) queueStats { return h.recorded(key).queueStats }
 
 // view records that a queue's page was shown, and creates its chart, evicting the least recently viewed chart if necessary.
 func (h *history) view(key queueKey) {

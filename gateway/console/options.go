@@ -47,8 +47,6 @@ type Options struct {
 type Gateway interface {
 	admin.Queues
 	counter
-	reporter
-	openCounter
 	// DeadLetterQueues returns the names that the redrive policies of queues and subscriptions target.
 	DeadLetterQueues() map[string]bool
 	// AgeAbove returns the age of a pending message that is older than limit, or 0 if there is none.
@@ -83,30 +81,8 @@ type Gateway interface {
 	Create(r *http.Request, record audit.Event, params map[string]any, needsTopic bool) (newTopic bool, err error)
 }
 
-// reporter provides the send statistics for the topic of a queue.
-type reporter interface {
-	// OwnWrites returns this gateway's statistics, from memory.
-	OwnWrites(q *catalog.Queue) writes.Report
-	// DepthAndWrites returns a queue's message counts, and the send statistics of this gateway and of those that own the queue.
-	DepthAndWrites(ctx context.Context, q *catalog.Queue) (consumer.Depth, []writes.Report, error)
-}
-
-// openCounter counts the messages of queues that this gateway is consuming, without reading any messages.
-type openCounter interface {
-	// AllShardsOpen reports whether the whole queue is loaded on this gateway. It uses only memory.
-	AllShardsOpen(q *catalog.Queue) bool
-	// DepthIfOpen counts a queue's messages from memory and the topic's offsets. It returns false if it would have to read
-	// messages.
-	DepthIfOpen(ctx context.Context, q *catalog.Queue) (consumer.Depth, bool)
-}
-
-type source interface {
-	counter
-	openCounter
-	reporter
-}
-
-// counter counts the messages of queues. Counting neither starts a queue's consumer nor keeps it running.
+// counter counts the messages of queues, and provides the send statistics of their topics. Counting neither starts a
+// queue's consumer nor keeps it running.
 type counter interface {
 	// All iterates over the queues in order of name.
 	All(yield func(*catalog.Queue) bool)
@@ -116,6 +92,15 @@ type counter interface {
 	// that is not enough.
 	Depth(ctx context.Context, q *catalog.Queue) (consumer.Depth, error)
 	LoadedDepth(ctx context.Context, q *catalog.Queue) (consumer.Depth, bool)
+	// AllShardsOpen reports whether the whole queue is loaded on this gateway. It uses only memory.
+	AllShardsOpen(q *catalog.Queue) bool
+	// DepthIfOpen counts a queue's messages from memory and the topic's offsets. It returns false if it would have to read
+	// messages.
+	DepthIfOpen(ctx context.Context, q *catalog.Queue) (consumer.Depth, bool)
+	// OwnWrites returns this gateway's send statistics, from memory.
+	OwnWrites(q *catalog.Queue) writes.Report
+	// DepthAndWrites returns a queue's message counts, and the send statistics of this gateway and of those that own the queue.
+	DepthAndWrites(ctx context.Context, q *catalog.Queue) (consumer.Depth, []writes.Report, error)
 	// LastThrottled returns when sends to a queue were last throttled, and whether a messages-per-second limit caused it.
 	// It does no I/O, and knows of other gateways' sends only as of the last Depth call.
 	LastThrottled(q *catalog.Queue) (at time.Time, byMessageRate bool)

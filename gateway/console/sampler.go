@@ -45,7 +45,7 @@ const (
 // if it cannot ask the owner.
 type sampler struct {
 	*history
-	counter source
+	counter counter
 	visited atomic.Int64 // when a page was last shown, as a clock.Steady value
 	usage   usage        // as of the latest sampling round; only the round method uses it
 
@@ -58,7 +58,7 @@ type sampler struct {
 	running  sync.WaitGroup
 }
 
-func newSampler(c source, serverTime func() time.Time) *sampler {
+func newSampler(c counter, serverTime func() time.Time) *sampler {
 	s := &sampler{
 		history: newHistory(serverTime), counter: c,
 		batches: make(chan struct{}, maxBatches), sweeps: make(chan struct{}, 1),
@@ -150,7 +150,7 @@ func (s *sampler) countLoaded(ctx context.Context, q *catalog.Queue) bool {
 func (s *sampler) due(queues []*catalog.Queue, maxAge time.Duration) (due []*catalog.Queue) {
 	tried := make(map[*catalog.Queue]time.Time)
 	for _, q := range queues {
-		if at := s.tried(keyOfQueue(q)); time.Since(at) >= maxAge {
+		if at := s.recorded(keyOfQueue(q)).tried; time.Since(at) >= maxAge {
 			due = append(due, q)
 			tried[q] = at
 		}

@@ -40,7 +40,7 @@ type scaling struct {
 
 // scalingOf returns a queue's write rate and capacity, or nil if they have not been fetched yet.
 func (c *Console) scalingOf(q *catalog.Queue) *scaling {
-	load := c.sampler.load(keyOfQueue(q))
+	load := c.sampler.recorded(keyOfQueue(q)).load
 	if load.Active == 0 {
 		return nil
 	}
@@ -158,16 +158,6 @@ func (h *history) setLoad(key queueKey, load catalog.TopicLoad) {
 	h.observe(key, writes.Layout{Active: load.Active, LastID: load.LastID, WriteSpeed: load.WriteSpeed}, true)
 }
 
-// load returns the last known partitions and write rate of a queue's topic, or the zero value.
-func (h *history) load(key queueKey) catalog.TopicLoad {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if r := h.records[key]; r != nil {
-		return r.load
-	}
-	return catalog.TopicLoad{}
-}
-
 // noteThrottling records whether a queue's sends were throttled in the last sampleInterval.
 func (h *history) noteThrottling(key queueKey, throttledAt time.Time) {
 	h.mu.Lock()
@@ -182,10 +172,8 @@ func (h *history) noteThrottling(key queueKey, throttledAt time.Time) {
 
 // heldBackFor returns how long a queue's sends have been throttled without a break.
 func (h *history) heldBackFor(key queueKey) time.Duration {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if r := h.records[key]; r != nil && !r.heldBackSince.IsZero() {
-		return time.Since(r.heldBackSince)
+	if since := h.recorded(key).heldBackSince; !since.IsZero() {
+		return time.Since(since)
 	}
 	return 0
 }
