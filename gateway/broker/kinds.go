@@ -86,7 +86,7 @@ func (k kind) describe() description {
 			name:      "return",
 			arguments: handleBatch,
 			retry:     retryIfSeen,
-			late:      lateRejected, // A late attempt would undo a later receive that has the same handle.
+			late:      lateRejected, // A late attempt would undo a later receive that has the same receive count.
 			run:       (*Broker).runReturn,
 		}
 	case opPurge:
@@ -215,7 +215,8 @@ const (
 	// response does arrive late, they are made visible again.
 	retryWithAttemptID
 	// retryIfSeen is for opReturn, which makes received messages visible again. It is retried only if the client may have
-	// seen the messages. Otherwise the next receive reuses their receipt handles, and a retry could undo that receive too.
+	// seen the messages. Otherwise the next receive has the same receive count, by which opReturn identifies a receive,
+	// and a retry could undo that receive too.
 	retryIfSeen
 	// retryNever operations fail with consumer.ErrInDoubt instead of running again.
 	retryNever
