@@ -173,7 +173,7 @@ func (e *Entry) missingPart(stored *catalog.Queue) string {
 	}
 
 	for _, names := range e.subscriptions {
-		if !e.table.hasSubscription(names[0]) && !e.table.hasSubscription(names[1]) {
+		if _, exists := StoredSubscription(e.table.catalog, names); !exists {
 			return names[0]
 		}
 	}
@@ -197,11 +197,6 @@ func (e *Entry) stored() (q catalog.Queue, exists bool) {
 
 	q, _, exists = e.table.catalog.SNS().Cached(e.name)
 	return q, exists
-}
-
-func (t *Table) hasSubscription(name string) bool {
-	_, _, exists := t.catalog.SNS().Cached(name)
-	return exists
 }
 
 // WarnOfDeletion logs that a client has deleted a declared queue, SNS topic or subscription. A queue that

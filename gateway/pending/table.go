@@ -117,8 +117,8 @@ func (t *Table) ExpectAll() {
 
 // Attempt runs apply, which tries to apply the declarations, and returns its error.
 func (t *Table) Attempt(apply func() error) error {
-	t.beginAttempt()
-	defer t.endAttempt()
+	t.setAttemptBegan(time.Now())
+	defer t.setAttemptBegan(time.Time{})
 
 	err := apply()
 	if err != nil {
@@ -127,17 +127,10 @@ func (t *Table) Attempt(apply func() error) error {
 	return err
 }
 
-func (t *Table) beginAttempt() {
+func (t *Table) setAttemptBegan(at time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-
-	t.attemptBegan = time.Now()
-}
-
-func (t *Table) endAttempt() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.attemptBegan = time.Time{}
+	t.attemptBegan = at
 }
 
 // NoteReached records that the queue, SNS topic or subscription with a catalog name exists. The first time, that is
