@@ -75,9 +75,12 @@ func InvalidValue(parameter, value, reason string) *Error {
 // every valid value, including AWS's limit of 1024 for a receipt handle.
 const maxEcho = 4096
 
-func clip(value string) string {
-	if len(value) > maxEcho {
-		return value[:maxEcho] + "..."
+func clip(value string) string { return Clip(value, maxEcho) }
+
+// Clip shortens a text that has more than maxBytes, and marks the cut with three periods.
+func Clip(text string, maxBytes int) string {
+	if len(text) > maxBytes {
+		return text[:maxBytes] + "..."
 	}
-	return value
+	return text
 }

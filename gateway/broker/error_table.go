@@ -8,6 +8,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
@@ -108,8 +109,5 @@ func rejectionReason(err error) string {
 		return "the topic's codecs or limits do not allow it"
 	}
 	const maxBytes = 200
-	if len(status.Issues) > maxBytes {
-		return status.Issues[:maxBytes] + "..."
-	}
-	return status.Issues
+	return api.Clip(status.Issues, maxBytes)
 }
