@@ -3,7 +3,6 @@ package topicd
 import (
 	"context"
 	"math/rand/v2"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -30,13 +29,9 @@ type nodeStream struct {
 	window  chan struct{} // holds a token for each request in flight
 	ops     chan *nodeOp  // from receive to submit; as large as the window
 	awaited atomic.Uint64 // the ping that has no pong yet, or 0
-	wake    chan struct{}
-	ending  chan struct{} // closed by end
 
-	mu     sync.Mutex
-	outbox []queuedResponse
-	ended  bool
-	err    error
+	streamState
+	outbox []queuedResponse // still sent after the stream has ended, before its status
 }
 
 // queuedResponse is an entry of the outbox. One without a message marks the end of a request's responses.
@@ -180,20 +175,7 @@ func (s *nodeStream) queue(m *sessionResponse) {
 	}
 	queued.Add(size)
 	s.outbox = append(s.outbox, queuedResponse{m, size})
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
-
-// end makes the stream end with err after the queued responses. Only the first call has an effect.
-func (s *nodeStream) end(err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.ended {
-		s.ended, s.err = true, err
-		close(s.ending)
-	}
+	s.signal()
 }
 
 // send sends the outbox until the stream has ended, and returns its status.
@@ -201,7 +183,7 @@ func (s *nodeStream) send(stream sessionStream) error {
 	for {
 		r, ok := s.next()
 		if !ok {
-			return s.err
+			return s.endErr
 		}
 		if r.message == nil {
 			<-s.window

@@ -5,7 +5,6 @@ import (
 	"context"
 	"math"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
@@ -44,8 +43,6 @@ type readSession struct {
 	splitAware  bool   // the client supports auto-partitioning
 
 	nextPartSession atomic.Int64
-	ending          chan struct{} // closed by end
-	wake            chan struct{} // holds a token when there are events or ready partitions
 	requests        chan *readFromClient
 
 	// Only the handler uses these.
@@ -57,12 +54,10 @@ type readSession struct {
 	reserved          int64          // bytes reserved for the next response
 	msgs              []*store.Message
 
-	mu     sync.Mutex
-	endErr error
-	ended  bool
-	events []readEvent
-	credit int64 // bytes that the client has granted since the last takeCredit
-	ready  []*partSession
+	streamState // its wake has a token when there are events or ready partitions
+	events      []readEvent
+	credit      int64 // bytes that the client has granted since the last takeCredit
+	ready       []*partSession
 }
 
 // readEvent is a notification to a session from the balancer or the store. The number of queued events is
@@ -92,24 +87,6 @@ func newReadSession(s *Server, consumer string) *readSession {
 		srv: s, id: s.sessionID(consumer), consumer: consumer,
 		ending: make(chan struct{}), wake: make(chan struct{}, 1), requests: make(chan *readFromClient),
 		parts: make(map[int64]*partSession),
-	}
-}
-
-// end ends the session with err, or without a status if err is nil. Only the first call has an effect.
-func (s *readSession) end(err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.ended {
-		return
-	}
-	s.ended, s.endErr = true, err
-	close(s.ending)
-}
-
-func (s *readSession) signal() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
 	}
 }
 

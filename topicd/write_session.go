@@ -7,7 +7,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
@@ -53,16 +52,11 @@ type writeSession struct {
 	direct    direct     // nil: the client is in another process
 	loan      store.Loan // the part of the reserve that its writes may use; see reserveHeader
 
-	ending chan struct{} // closed by end
-	wake   chan struct{} // holds a token when the outbox may have responses
-
-	mu      sync.Mutex
-	endErr  error
-	ended   bool
-	outbox  []queuedWriteResponse
-	sending bool // a goroutine is sending a response
-	pending int  // requests whose response is not in the outbox yet
-	eof     bool // the client will send nothing more
+	streamState // its wake has a token when the outbox may have responses
+	outbox      []queuedWriteResponse
+	sending     bool // a goroutine is sending a response
+	pending     int  // requests whose response is not in the outbox yet
+	eof         bool // the client will send nothing more
 }
 
 // itemBytes is the size charged for a metadata item in addition to its key and value.
@@ -98,17 +92,6 @@ func newWriteSession(t *topic, id string) *writeSession {
 	}
 }
 
-// end ends the session with err, or without a status if err is nil. Only the first call has an effect.
-func (s *writeSession) end(err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.ended {
-		return
-	}
-	s.ended, s.endErr = true, err
-	close(s.ending)
-}
-
 // respond queues a response. The request's bytes leave the flow gate only once the response has been sent, which
 // bounds the outbox of a client that does not read.
 func (s *writeSession) respond(m *writeFromServer, held int64) {
@@ -125,13 +108,6 @@ func (s *writeSession) respond(m *writeFromServer, held int64) {
 	s.mu.Unlock()
 	if !quiet {
 		s.signal()
-	}
-}
-
-func (s *writeSession) signal() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
 	}
 }
 
