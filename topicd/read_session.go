@@ -2,11 +2,11 @@ package topicd
 
 import (
 	"cmp"
-	"context"
 	"math"
 	"slices"
 	"sync/atomic"
 
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
@@ -16,14 +16,8 @@ import (
 type (
 	readFromClient = Ydb_Topic.StreamReadMessage_FromClient
 	readFromServer = Ydb_Topic.StreamReadMessage_FromServer
+	readStream     = Ydb_Topic_V1.TopicService_StreamReadServer
 )
-
-// readStream is the part of the generated stream that a session uses.
-type readStream interface {
-	Send(*readFromServer) error
-	Recv() (*readFromClient, error)
-	Context() context.Context
-}
 
 // readSettings holds a session's settings for one topic.
 type readSettings struct {

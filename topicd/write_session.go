@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
@@ -30,14 +31,8 @@ const (
 type (
 	writeFromClient = Ydb_Topic.StreamWriteMessage_FromClient
 	writeFromServer = Ydb_Topic.StreamWriteMessage_FromServer
+	writeStream     = Ydb_Topic_V1.TopicService_StreamWriteServer
 )
-
-// writeStream is the part of the generated stream that a session uses.
-type writeStream interface {
-	Send(*writeFromServer) error
-	Recv() (*writeFromClient, error)
-	Context() context.Context
-}
 
 // writeSession is one StreamWrite call after its init request.
 type writeSession struct {
