@@ -100,40 +100,20 @@ func (c *Control) ForgetProducers(path string, partition int64) int {
 	if p == nil {
 		return 0
 	}
-	op := &forgetOp{p: p, done: make(chan struct{})}
-	if err := s.store.Submit(context.Background(), op); err != nil {
-		return 0
-	}
-	select {
-	case <-op.done:
-	case <-s.store.Failed():
-	}
-	return op.count
+	count := 0
+	_ = s.commit(context.Background(), store.RoomNone, func(b *store.Batch) error { // after a failure, the count shows what was done
+		p.wmu.Lock()
+		defer p.wmu.Unlock()
+		for id, own := range p.owners {
+			own.seqNo = 0
+			own.forgotten = true
+			b.PutProducer(t.id, p.id, id, store.Producer{})
+			count++
+		}
+		return nil
+	})
+	return count
 }
-
-type forgetOp struct {
-	p     *partition
-	done  chan struct{} // closed by Done
-	count int
-}
-
-func (*forgetOp) Size() int { return 0 }
-
-func (*forgetOp) Room() store.Room { return store.RoomNone }
-
-func (o *forgetOp) Apply(b *store.Batch) {
-	p := o.p
-	p.wmu.Lock()
-	defer p.wmu.Unlock()
-	for id, own := range p.owners {
-		own.seqNo = 0
-		own.forgotten = true
-		b.PutProducer(p.topic.id, p.id, id, store.Producer{})
-		o.count++
-	}
-}
-
-func (o *forgetOp) Done(error) { close(o.done) }
 
 func errSeqNoDeleted() error {
 	return statusf(Ydb.StatusIds_ABORTED, "status is not ok: Yours maximum written sequence number for session was deleted, need to recreate session")

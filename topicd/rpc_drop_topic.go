@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/topicd/store"
 )
 
 // DropTopic removes a topic with its data; its sessions end with
@@ -33,20 +35,21 @@ func (s *Server) dropTopic(ctx context.Context, req *Ydb_Topic.DropTopicRequest)
 
 // drop removes a topic, and the table of which it is the last changefeed. The caller holds the tree's gate.
 func (s *Server) drop(ctx context.Context, t *topic) error {
-	op := &dropOp{t: t, paths: []string{t.entry.path}, done: make(chan error, 1)}
+	paths := []string{t.entry.path}
 	if table := parentOf(t.entry.path); t.config.Load().Changefeed && len(s.tree.children(table)) == 1 {
-		op.paths = append(op.paths, table)
+		paths = append(paths, table)
 	}
-	if err := s.store.Submit(ctx, op); err != nil {
+	var freed int64
+	if err := s.commit(ctx, store.RoomNone, func(b *store.Batch) error {
+		freed = t.erase(b, paths)
+		return nil
+	}); err != nil {
 		return err
 	}
-	if err := s.await(op.done); err != nil {
-		return err
-	}
-	for _, path := range op.paths {
+	for _, path := range paths {
 		s.tree.remove(path)
 	}
-	s.reclaimer.DroppedTopic(t.id, op.freed)
+	s.reclaimer.DroppedTopic(t.id, freed)
 	t.endDropped()
 	return nil
 }

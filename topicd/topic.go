@@ -209,33 +209,21 @@ func (t *topic) endDropped() {
 	}
 }
 
-// dropOp removes the topic. No write or commit succeeds after its Apply.
-type dropOp struct {
-	t     *topic
-	paths []string // of the entries to delete
-	freed int64    // bytes
-	done  chan error
-}
-
-func (*dropOp) Size() int { return 0 }
-
-func (*dropOp) Room() store.Room { return store.RoomNone }
-
-func (o *dropOp) Apply(b *store.Batch) {
-	o.t.gone.Store(true)
-	o.t.srv.tails.droppedTopics.Add(1)
-	for _, path := range o.paths {
+// erase removes the topic and the entries at paths, and returns the freed bytes. It runs in the committer. No write or
+// commit succeeds after it.
+func (t *topic) erase(b *store.Batch, paths []string) (freed int64) {
+	t.gone.Store(true)
+	t.srv.tails.droppedTopics.Add(1)
+	for _, path := range paths {
 		b.DeleteEntry(path)
 	}
 	bytes := int64(0)
-	for _, p := range o.t.partitions() {
+	for _, p := range t.partitions() {
 		p.wmu.Lock()
 		bytes += p.next.Bytes - p.next.Dropped
-		o.freed += (p.next.End - p.next.Start) * messageOverhead
+		freed += (p.next.End - p.next.Start) * messageOverhead
 		p.wmu.Unlock()
 	}
-	o.freed += bytes
-	b.DropTopic(o.t.id, bytes)
+	b.DropTopic(t.id, bytes)
+	return freed + bytes
 }
-
-func (o *dropOp) Done(err error) { o.done <- err }
