@@ -98,14 +98,15 @@ func (c *topicConfig) addPartitions(n int) {
 		c.Partitions = append(c.Partitions, partitionConfig{ID: uint32(len(c.Partitions)), Active: true})
 	}
 	if first == 0 && c.autoPartitioned() {
-		c.setBounds(first, n)
+		c.setBounds()
 	}
 }
 
-// setBounds divides the key space evenly among n partitions that have not split.
-func (c *topicConfig) setBounds(first, n int) {
+// setBounds divides the key space evenly among the partitions, which have not split.
+func (c *topicConfig) setBounds() {
+	n := len(c.Partitions)
 	for i := range n {
-		p := &c.Partitions[first+i]
+		p := &c.Partitions[i]
 		if i > 0 {
 			p.From = upperBound(i-1, n)
 		}
@@ -204,9 +205,7 @@ func newConsumerConfig(in *Ydb_Topic.Consumer, r *rules) (consumerConfig, error)
 	if !r.noAvailability {
 		c.AvailabilityMs = in.GetAvailabilityPeriod().AsDuration().Milliseconds()
 	}
-	if from := in.GetReadFrom(); from != nil {
-		c.ReadFromMs = r.readFrom(clientMillis(from))
-	}
+	c.ReadFromMs = r.readFrom(clientMillis(in.GetReadFrom()))
 	return c, nil
 }
 

@@ -129,10 +129,5 @@ func (o *writeOp) mustAskParents() bool {
 	if t.srv.rules.noContentID || len(t.config.Load().Partitions[p.id].Parents) == 0 {
 		return false
 	}
-	for i := range o.msgs {
-		if len(contentID(&o.msgs[i])) > 0 {
-			return true
-		}
-	}
-	return false
+	return o.contentIDs() > 0
 }

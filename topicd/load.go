@@ -75,15 +75,9 @@ func (l *writeLoad) divisible(now time.Time, producer string, r *rules) bool {
 }
 
 func (c *topicConfig) scalesUp() bool {
-	switch Ydb_Topic.AutoPartitioningStrategy(c.Auto.Strategy) {
-	case Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP,
-		Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP_AND_DOWN:
-		return true
-	case Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_UNSPECIFIED,
-		Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_DISABLED,
-		Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_PAUSED:
-	}
-	return false
+	strategy := Ydb_Topic.AutoPartitioningStrategy(c.Auto.Strategy)
+	return strategy == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP ||
+		strategy == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP_AND_DOWN
 }
 
 // writers counts the producers that have written since the given time, up to 2.

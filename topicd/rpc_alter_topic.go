@@ -153,10 +153,7 @@ func (c *topicConfig) alter(req *Ydb_Topic.AlterTopicRequest, profile *rules) er
 		c.Metrics = nil
 	}
 	if len(req.GetAlterAttributes()) > 0 {
-		c.Attributes = maps.Clone(c.Attributes)
-		if c.Attributes == nil {
-			c.Attributes = make(map[string]string)
-		}
+		c.Attributes = copyAttributes(c.Attributes)
 		for k, v := range req.GetAlterAttributes() {
 			if v == "" {
 				delete(c.Attributes, k) // an empty value resets the attribute
@@ -214,7 +211,7 @@ func (c *topicConfig) alterPartitioning(set *Ydb_Topic.AlterPartitioningSettings
 			return badRequest("Can't disable auto partitioning.")
 		}
 		if !was && c.autoPartitioned() {
-			c.setBounds(0, len(c.Partitions))
+			c.setBounds()
 		}
 	}
 	if speed := auto.GetSetPartitionWriteSpeed(); speed != nil {

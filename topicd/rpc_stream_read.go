@@ -166,12 +166,8 @@ func (s *Server) readTargets(ctx context.Context, init *Ydb_Topic.StreamReadMess
 		}
 		seen[t] = true
 		target := readTarget{topic: t, settings: readSettings{path: set.GetPath()}}
-		if from := set.GetReadFrom(); from != nil {
-			target.settings.fromMs = clientMillis(from)
-		}
-		if lag := set.GetMaxLag(); lag != nil {
-			target.settings.maxLagMs = lag.AsDuration().Milliseconds()
-		}
+		target.settings.fromMs = clientMillis(set.GetReadFrom())
+		target.settings.maxLagMs = set.GetMaxLag().AsDuration().Milliseconds()
 		used := make(map[int64]bool)
 		for _, id := range set.GetPartitionIds() {
 			if id < 0 {
