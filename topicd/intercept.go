@@ -1,6 +1,7 @@
 package topicd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -129,10 +130,7 @@ func (c *Control) faulty(desc *grpc.ServiceDesc) *grpc.ServiceDesc {
 			if s.silent.Load() {
 				return c.hang(s.Context())
 			}
-			if s.broken() == nil {
-				return err
-			}
-			return s.broken()
+			return cmp.Or(s.broken(), err)
 		}
 	}
 	return &out

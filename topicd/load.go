@@ -3,6 +3,7 @@ package topicd
 import (
 	"bytes"
 	"crypto/md5" // YDB's rule for producers, not a secret
+	"maps"
 	"slices"
 	"time"
 
@@ -47,7 +48,7 @@ func (l *writeLoad) add(now time.Time, cfg *topicConfig, producer string, n int6
 	p := l.producers[producer]
 	if p == nil {
 		if len(l.producers) >= maxLoadProducers {
-			l.forget(now.Add(-span))
+			maps.DeleteFunc(l.producers, func(_ string, old *producerLoad) bool { return now.Sub(old.last) > span })
 		}
 		if len(l.producers) < maxLoadProducers {
 			p = &producerLoad{hash: md5.Sum([]byte(producer)), bytes: estimatedSum{span: span}}
@@ -92,14 +93,6 @@ func (l *writeLoad) writers(since time.Time) int {
 		}
 	}
 	return n
-}
-
-func (l *writeLoad) forget(before time.Time) {
-	for id, p := range l.producers {
-		if p.last.Before(before) {
-			delete(l.producers, id)
-		}
-	}
 }
 
 // boundary returns the key that most evenly divides the bytes of the producers in [from, to), or nil if there

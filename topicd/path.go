@@ -19,10 +19,9 @@ const maxNameLen = 255
 // caller named in its x-ydb-database header.
 func (s *Server) resolve(ctx context.Context, path string) (string, error) {
 	db := s.opts.Database
-	if md, ok := metadata.FromIncomingContext(ctx); ok {
-		if v := md.Get("x-ydb-database"); len(v) > 0 && v[0] != "" && "/"+strings.Trim(v[0], "/") != db {
-			return "", schemeError("unknown database %q", v[0])
-		}
+	v := metadata.ValueFromIncomingContext(ctx, "x-ydb-database")
+	if len(v) > 0 && v[0] != "" && "/"+strings.Trim(v[0], "/") != db {
+		return "", schemeError("unknown database %q", v[0])
 	}
 	trimmed := strings.TrimRight(path, "/")
 	if !strings.HasPrefix(path, "/") {

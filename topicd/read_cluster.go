@@ -170,10 +170,8 @@ func (s *readSession) outliveTopic() {
 		reason = "unable to connect to one of topics"
 	}
 
-	timer := time.NewTimer(retries)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(retries):
 		s.end(statusf(Ydb.StatusIds_UNAVAILABLE, "%s", reason))
 	case <-s.srv.closed:
 		s.end(errShutdown())

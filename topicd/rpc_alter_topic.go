@@ -1,6 +1,7 @@
 package topicd
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -188,10 +189,7 @@ func (c *topicConfig) alterPartitioning(set *Ydb_Topic.AlterPartitioningSettings
 		return nil
 	}
 	if set.SetMinActivePartitions != nil {
-		n := set.GetSetMinActivePartitions()
-		if n == 0 {
-			n = 1
-		}
+		n := cmp.Or(set.GetSetMinActivePartitions(), 1)
 		if n > 0 && n < int64(len(c.Partitions)) && !c.autoPartitioned() {
 			return badRequest("Invalid total groups count specified: %d vs %d (current)", n, len(c.Partitions))
 		}

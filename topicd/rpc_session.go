@@ -1,6 +1,7 @@
 package topicd
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -37,10 +38,7 @@ func (s *Server) Session(stream Ydb_Coordination_V1.CoordinationService_SessionS
 		}
 		return err
 	}, func(code Ydb.StatusIds_StatusCode, text string) error { return stream.Send(sessionFailure(code, text)) })
-	if transportErr != nil {
-		return transportErr
-	}
-	return err
+	return cmp.Or(transportErr, err)
 }
 
 func (s *Server) serveSession(ctx context.Context, stream sessionStream) error {

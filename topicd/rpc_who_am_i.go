@@ -1,6 +1,7 @@
 package topicd
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Discovery"
@@ -10,9 +11,6 @@ import (
 // callers are anonymous.
 func (s *Server) WhoAmI(ctx context.Context, _ *Ydb_Discovery.WhoAmIRequest) (*Ydb_Discovery.WhoAmIResponse, error) {
 	err := s.unary(ctx, "WhoAmI", func(context.Context) error { return nil })
-	user := "anonymous"
-	if s.opts.User != "" {
-		user = s.opts.User
-	}
+	user := cmp.Or(s.opts.User, "anonymous")
 	return &Ydb_Discovery.WhoAmIResponse{Operation: operation(&Ydb_Discovery.WhoAmIResult{User: user}, err)}, nil
 }

@@ -1,6 +1,8 @@
 package topicd
 
 import (
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -162,11 +164,7 @@ func (t *topic) group(consumer string) *group {
 func (t *topic) allGroups() []*group {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	out := make([]*group, 0, len(t.groups))
-	for _, g := range t.groups {
-		out = append(out, g)
-	}
-	return out
+	return slices.Collect(maps.Values(t.groups))
 }
 
 // errDropped is the status of calls that start after the topic was dropped.

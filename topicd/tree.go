@@ -227,12 +227,7 @@ func (t *tree) directory(path string) error {
 func (t *tree) children(path string) []*entry {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	out := make([]*entry, 0, len(t.below[path]))
-	for _, e := range t.below[path] {
-		out = append(out, e)
-	}
-	slices.SortFunc(out, func(a, b *entry) int { return strings.Compare(a.path, b.path) })
-	return out
+	return slices.SortedFunc(maps.Values(t.below[path]), func(a, b *entry) int { return strings.Compare(a.path, b.path) })
 }
 
 func (t *tree) topics() []*topic {

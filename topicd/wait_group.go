@@ -54,12 +54,10 @@ func (w *waitGroup) wait(limit time.Duration) bool {
 	}
 	w.idle = make(chan struct{})
 	w.mu.Unlock()
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
 	select {
 	case <-w.idle:
 		return true
-	case <-timer.C:
+	case <-time.After(limit):
 		return false
 	}
 }

@@ -1,6 +1,7 @@
 package coordination
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -147,12 +148,8 @@ func (n *Node) Drop() {
 // GracePeriod returns the grace period that a node with this configuration applies (tx_init.cpp). Zero values
 // stand for the defaults.
 func GracePeriod(selfCheck, grace time.Duration) time.Duration {
-	if selfCheck == 0 {
-		selfCheck = time.Second
-	}
-	if grace == 0 {
-		grace = 10 * time.Second
-	}
+	selfCheck = cmp.Or(selfCheck, time.Second)
+	grace = cmp.Or(grace, 10*time.Second)
 	selfCheck = min(max(selfCheck, 500*time.Millisecond), 10*time.Second)
 	return max(min(grace, 30*time.Second), selfCheck+time.Second)
 }
