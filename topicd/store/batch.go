@@ -26,11 +26,7 @@ type Batch struct {
 	freed int64
 }
 
-func (b *Batch) set(key, value []byte) {
-	if err := b.b.Set(key, value, nil); err != nil && b.err == nil {
-		b.err = err
-	}
-}
+func (b *Batch) set(key, value []byte) { b.keep(b.b.Set(key, value, nil)) }
 
 func (b *Batch) keep(err error) {
 	if err != nil && b.err == nil {

@@ -230,9 +230,9 @@ func TestReopenKeepsEverything(t *testing.T) {
 	if _, ok, err := s.Producer(8, 0, "p"); ok || err != nil {
 		t.Errorf("the dropped topic's producer is known: %v, %v", ok, err)
 	}
-	at, err := s.Seek(7, 3, 0, 2000, 1000+1234)
+	at, err := s.Search(7, 3, 0, 2000, func(m *Message) bool { return m.WrittenMs >= 1000+1234 })
 	if err != nil || at != 1234 {
-		t.Errorf("Seek found %d, %v", at, err)
+		t.Errorf("Search found %d, %v", at, err)
 	}
 }
 

@@ -94,16 +94,11 @@ func messageOffset(key []byte) int64 {
 
 // topicSpan returns the bounds of everything kept for one topic.
 func topicSpan(topic uint64) (from, to []byte) {
-	from = make([]byte, 9)
-	from[0] = spaceTopic
-	binary.BigEndian.PutUint64(from[1:], topic)
+	from = binary.BigEndian.AppendUint64([]byte{spaceTopic}, topic)
 	if topic == math.MaxUint64 {
 		return from, []byte{spaceTopic + 1}
 	}
-	to = make([]byte, 9)
-	to[0] = spaceTopic
-	binary.BigEndian.PutUint64(to[1:], topic+1)
-	return from, to
+	return from, binary.BigEndian.AppendUint64([]byte{spaceTopic}, topic+1)
 }
 
 // kindSpan returns the bounds of one kind of keys of one topic.

@@ -35,5 +35,3 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		}),
 	}
 }
-
-func (m *metrics) setFull(r Room) { m.diskFull.Set(float64(r)) }

@@ -282,14 +282,8 @@ func blockFor(n, expected int) int {
 	return max(n, min(expected, maxBytes))
 }
 
-// Seek returns the first offset in [from, to) whose message was written at or after ms (Unix milliseconds), or
-// to if there is none. Write times never decrease in a partition, so it uses binary search.
-func (s *Store) Seek(topic uint64, part uint32, from, to, ms int64) (int64, error) {
-	return s.Search(topic, part, from, to, func(m *Message) bool { return m.WrittenMs >= ms })
-}
-
 // Search returns the offset of the first message in [from, to) for which reached is true, or to if there is none.
-// If reached is false for a later message, the result can lie beyond that one.
+// It uses binary search. If reached is false for a later message, the result can lie beyond that one.
 func (s *Store) Search(topic uint64, part uint32, from, to int64, reached func(*Message) bool) (int64, error) {
 	for from < to {
 		mid := from + (to-from)/2

@@ -22,20 +22,6 @@ const (
 	RoomNone
 )
 
-// String returns the name of the class for logs.
-func (r Room) String() string {
-	switch r {
-	case RoomData:
-		return "messages"
-	case RoomReserve:
-		return "all writes"
-	case RoomNone:
-		return "nothing"
-	default:
-		return fmt.Sprintf("Room(%d)", int(r))
-	}
-}
-
 // reclaimInterval is the minimum time between two flushes that reclaim space on a full disk.
 const reclaimInterval = 5 * time.Second
 
@@ -125,7 +111,7 @@ func (s *Store) updateRoom() (has Room, hold bool) {
 	if has == Room(s.declared.Swap(int32(has))) {
 		return has, false
 	}
-	s.metrics.setFull(has)
+	s.metrics.diskFull.Set(float64(has))
 	log := s.opts.Logger.With(slog.String("dir", s.opts.Dir), slog.Int64("available_bytes", usage.Free),
 		slog.Int64("min_free_bytes", s.opts.MinFreeBytes), slog.Int64("reserve_bytes", s.opts.ReserveBytes))
 	switch has {
