@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // Item is a key with a value: metadata of a message or of its write session.
@@ -46,44 +48,29 @@ func itemsSize(items []Item) (n int) {
 	return n
 }
 
-func uvarintLen(v uint64) int {
-	n := 1
-	for v >= 0x80 {
-		v >>= 7
-		n++
-	}
-	return n
-}
-
-func zigzag(v int64) uint64 { return uint64(v<<1) ^ uint64(v>>63) }
-
-func unzigzag(v uint64) int64 { return int64(v>>1) ^ -int64(v&1) }
-
 func itemsLen(items []Item) int {
-	n := uvarintLen(uint64(len(items)))
+	n := protowire.SizeVarint(uint64(len(items)))
 	for i := range items {
-		n += uvarintLen(uint64(len(items[i].Key))) + len(items[i].Key)
-		n += uvarintLen(uint64(len(items[i].Value))) + len(items[i].Value)
+		n += protowire.SizeBytes(len(items[i].Key))
+		n += protowire.SizeBytes(len(items[i].Value))
 	}
 	return n
 }
 
 // encodedLen is the exact length that appendTo appends.
 func (m *Message) encodedLen() int {
-	return 1 + uvarintLen(uint64(m.SeqNo)) + uvarintLen(uint64(m.WrittenMs)) +
-		uvarintLen(zigzag(m.CreatedSec)) + uvarintLen(uint64(uint32(m.CreatedNano))) +
-		uvarintLen(uint64(uint32(m.Codec))) + uvarintLen(uint64(m.UncompressedSize)) +
-		uvarintLen(uint64(len(m.Producer))) + len(m.Producer) +
+	return 1 + protowire.SizeVarint(uint64(m.SeqNo)) + protowire.SizeVarint(uint64(m.WrittenMs)) +
+		protowire.SizeVarint(protowire.EncodeZigZag(m.CreatedSec)) + protowire.SizeVarint(uint64(uint32(m.CreatedNano))) +
+		protowire.SizeVarint(uint64(uint32(m.Codec))) + protowire.SizeVarint(uint64(m.UncompressedSize)) +
+		protowire.SizeBytes(len(m.Producer)) +
 		itemsLen(m.SessionMeta) + itemsLen(m.Items) + len(m.Data)
 }
 
 func appendItems(dst []byte, items []Item) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(items)))
 	for i := range items {
-		dst = binary.AppendUvarint(dst, uint64(len(items[i].Key)))
-		dst = append(dst, items[i].Key...)
-		dst = binary.AppendUvarint(dst, uint64(len(items[i].Value)))
-		dst = append(dst, items[i].Value...)
+		dst = protowire.AppendString(dst, items[i].Key)
+		dst = protowire.AppendBytes(dst, items[i].Value)
 	}
 	return dst
 }
@@ -93,12 +80,11 @@ func (m *Message) appendTo(dst []byte) []byte {
 	dst = append(dst, recordVersion)
 	dst = binary.AppendUvarint(dst, uint64(m.SeqNo))
 	dst = binary.AppendUvarint(dst, uint64(m.WrittenMs))
-	dst = binary.AppendUvarint(dst, zigzag(m.CreatedSec))
+	dst = binary.AppendUvarint(dst, protowire.EncodeZigZag(m.CreatedSec))
 	dst = binary.AppendUvarint(dst, uint64(uint32(m.CreatedNano)))
 	dst = binary.AppendUvarint(dst, uint64(uint32(m.Codec)))
 	dst = binary.AppendUvarint(dst, uint64(m.UncompressedSize))
-	dst = binary.AppendUvarint(dst, uint64(len(m.Producer)))
-	dst = append(dst, m.Producer...)
+	dst = protowire.AppendString(dst, m.Producer)
 	dst = appendItems(dst, m.SessionMeta)
 	dst = appendItems(dst, m.Items)
 	return append(dst, m.Data...)
@@ -227,7 +213,7 @@ func (d *decoder) read(m *Message, offset int64, value []byte) error {
 	m.Offset = offset
 	m.SeqNo = int64(c.uvarint())
 	m.WrittenMs = int64(c.uvarint())
-	m.CreatedSec = unzigzag(c.uvarint())
+	m.CreatedSec = protowire.DecodeZigZag(c.uvarint())
 	m.CreatedNano = int32(uint32(c.uvarint()))
 	m.Codec = int32(uint32(c.uvarint()))
 	m.UncompressedSize = int64(c.uvarint())
