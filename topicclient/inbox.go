@@ -1,6 +1,7 @@
 package topicclient
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -102,11 +103,7 @@ func (in *inbox) drop(a *assignment) {
 
 // end makes every later claim fail. Only the first cause counts.
 func (in *inbox) end(cause error) {
-	in.update(func() {
-		if in.err == nil {
-			in.err = cause
-		}
-	})
+	in.update(func() { in.err = cmp.Or(in.err, cause) })
 }
 
 // beginLoop notes that Consume or Batches is running, until end is called.

@@ -87,12 +87,6 @@ func (readCodec) Unmarshal(data mem.BufferSlice, into any) error {
 	return proto.Unmarshal(rest, &m.rest)
 }
 
-func creditRequest(bytes int64) *fromClient {
-	return &fromClient{ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_ReadRequest{
-		ReadRequest: &Ydb_Topic.StreamReadMessage_ReadRequest{BytesSize: bytes},
-	}}
-}
-
 // startResponse lets the partition begin after the finished messages. It has no commit offset, because YDB never
 // acknowledges that one.
 func startResponse(a *assignment) *fromClient {
@@ -106,12 +100,6 @@ func startResponse(a *assignment) *fromClient {
 func stopResponse(a *assignment) *fromClient {
 	return &fromClient{ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_StopPartitionSessionResponse{
 		StopPartitionSessionResponse: &Ydb_Topic.StreamReadMessage_StopPartitionSessionResponse{PartitionSessionId: a.id, Graceful: true},
-	}}
-}
-
-func statusRequest(a *assignment) *fromClient {
-	return &fromClient{ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_PartitionSessionStatusRequest{
-		PartitionSessionStatusRequest: &Ydb_Topic.StreamReadMessage_PartitionSessionStatusRequest{PartitionSessionId: a.id},
 	}}
 }
 

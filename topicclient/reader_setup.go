@@ -1,6 +1,7 @@
 package topicclient
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -102,9 +103,7 @@ func (s *consumerSetup) nextChange(topic *Ydb_Topic.DescribeTopicResult) (*Ydb_T
 
 // explain returns the error for a change that has failed. cause is nil if others have undone it again and again.
 func (s *consumerSetup) explain(change *Ydb_Topic.AlterTopicRequest, cause error) error {
-	if cause == nil {
-		cause = topicapi.ErrUnconfirmed
-	}
+	cause = cmp.Or(cause, topicapi.ErrUnconfirmed)
 	if len(change.GetAddConsumers()) > 0 {
 		return fmt.Errorf("adding the consumer %q: %w", s.opts.Consumer, cause)
 	}

@@ -228,7 +228,7 @@ func (s *session) plan(ctx context.Context) (requests []*fromClient, wait time.D
 			requests = append(requests, startResponse(a))
 			a.started = true
 		case a.ended && !a.endAsked:
-			requests = append(requests, statusRequest(a))
+			requests = append(requests, topicapi.StatusRequest(a.id))
 			a.endAsked = true
 		}
 
@@ -254,7 +254,7 @@ func (s *session) plan(ctx context.Context) (requests []*fromClient, wait time.D
 		requests = append(requests, commitRequest(commits))
 	}
 	if credit := s.regulate(ctx, now); credit > 0 {
-		requests = append(requests, creditRequest(credit))
+		requests = append(requests, topicapi.CreditRequest(credit))
 	}
 	if s.mayTrickle(now, 0) {
 		wait = trickleInterval

@@ -243,15 +243,15 @@ func (r *Reader) ExpectMessages() { r.filtering = false }
 func (r *Reader) sendRequests() {
 	r.checkTurn()
 	if bytes := r.granted.Swap(0); bytes != 0 {
-		_ = r.stream.Send(creditRequest(bytes)) // Read reports the failure
+		_ = r.stream.Send(CreditRequest(bytes)) // Read reports the failure
 	}
 	if r.statusDue.Swap(false) {
-		_ = r.stream.Send(statusRequest(r.session)) // Read reports the failure
+		_ = r.stream.Send(StatusRequest(r.session)) // Read reports the failure
 	}
 }
 
-// creditRequest allows the server to send this many more bytes.
-func creditRequest(bytes int64) *Ydb_Topic.StreamReadMessage_FromClient {
+// CreditRequest allows the server to send this many more bytes.
+func CreditRequest(bytes int64) *Ydb_Topic.StreamReadMessage_FromClient {
 	return &Ydb_Topic.StreamReadMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_ReadRequest{
 			ReadRequest: &Ydb_Topic.StreamReadMessage_ReadRequest{BytesSize: bytes},
@@ -259,9 +259,9 @@ func creditRequest(bytes int64) *Ydb_Topic.StreamReadMessage_FromClient {
 	}
 }
 
-// statusRequest asks for the status of a partition session. It serves as a probe: the node that holds the session
+// StatusRequest asks for the status of a partition session. It serves as a probe: the node that holds the session
 // responds from memory. Before YDB 25.4, the status response waits behind any read in flight.
-func statusRequest(partitionSession int64) *Ydb_Topic.StreamReadMessage_FromClient {
+func StatusRequest(partitionSession int64) *Ydb_Topic.StreamReadMessage_FromClient {
 	return &Ydb_Topic.StreamReadMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_PartitionSessionStatusRequest{
 			PartitionSessionStatusRequest: &Ydb_Topic.StreamReadMessage_PartitionSessionStatusRequest{

@@ -81,7 +81,7 @@ func (s *sampleSession) read(count int64, timeout time.Duration) (sample, error)
 // receiveToEnd lets the server send the given number of bytes (credit), and receives until they are used up or the
 // partition's end is reached.
 func (r *Reader) receiveToEnd(credit int64, got *received) error {
-	if err := r.send(creditRequest(credit)); err != nil {
+	if err := r.send(CreditRequest(credit)); err != nil {
 		return err
 	}
 
