@@ -107,17 +107,6 @@ type directClient struct {
 	direct *Direct
 }
 
-// newDirectClient opens a stream and puts its Direct into the context, where the server finds it.
-func newDirectClient(ctx context.Context, open func(context.Context) (grpc.ClientStream, error)) (grpc.ClientStream, error) {
-	direct := &Direct{out: &direction{}, in: &direction{}}
-	ctx = context.WithValue(ctx, directKey{}, direct)
-	stream, err := open(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return &directClient{ClientStream: stream, direct: direct}, nil
-}
-
 func (s *directClient) SendMsg(m any) error { return s.direct.out.send(s.ClientStream.SendMsg, m) }
 func (s *directClient) RecvMsg(m any) error { return s.direct.in.receive(s.ClientStream.RecvMsg, m) }
 

@@ -39,8 +39,13 @@ func (w *withDatabase) Invoke(ctx context.Context, method string, args, reply an
 	return w.cc.Invoke(metadata.AppendToOutgoingContext(ctx, databaseHeader, w.database), method, args, reply, opts...)
 }
 
+// NewStream opens a stream and puts its Direct into the context, where the server finds it.
 func (w *withDatabase) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-	return newDirectClient(metadata.AppendToOutgoingContext(ctx, databaseHeader, w.database), func(ctx context.Context) (grpc.ClientStream, error) {
-		return w.cc.NewStream(ctx, desc, method, opts...)
-	})
+	direct := &Direct{out: &direction{}, in: &direction{}}
+	ctx = metadata.AppendToOutgoingContext(ctx, databaseHeader, w.database)
+	stream, err := w.cc.NewStream(context.WithValue(ctx, directKey{}, direct), desc, method, opts...)
+	if err != nil {
+		return nil, err
+	}
+	return &directClient{ClientStream: stream, direct: direct}, nil
 }

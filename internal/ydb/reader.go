@@ -197,12 +197,11 @@ func (r *Reader) acceptPartition() error {
 				return err
 			}
 		}
-		offset := req.Offset
 		return r.send(&Ydb_Topic.StreamReadMessage_FromClient{
 			ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_StartPartitionSessionResponse{
 				StartPartitionSessionResponse: &Ydb_Topic.StreamReadMessage_StartPartitionSessionResponse{
 					PartitionSessionId: r.session,
-					ReadOffset:         &offset,
+					ReadOffset:         new(req.Offset),
 				},
 			},
 		})

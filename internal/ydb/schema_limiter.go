@@ -168,15 +168,13 @@ func (l *schemaLimiter) observe(op schemaOperation, sent time.Time, err error) {
 	l.limit.reject(sent, err, retry.Backoff{First: firstLimitBackoff, Last: lastLimitBackoff})
 }
 
-func (l *schemaLimiter) resumeCreates() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.limit = rejection{}
-}
-
 // ResumeCreates ends the backoff that began when the database reached its limit of paths, shards or partitions. Call
 // it when paths were freed.
-func (c *Conn) ResumeCreates() { c.limiter.resumeCreates() }
+func (c *Conn) ResumeCreates() {
+	c.limiter.mu.Lock()
+	defer c.limiter.mu.Unlock()
+	c.limiter.limit = rejection{}
+}
 
 // rejection holds the server's last rejection of an operation, and the backoff that follows it. The zero value means
 // no backoff.

@@ -51,8 +51,7 @@ func (t *Timeouts) Limit(lastResponse time.Time) time.Duration {
 // Otherwise, on a cluster that is merely slow, each short timeout would cause further short timeouts.
 func (t *Timeouts) Note(lastResponse time.Time) {
 	if t != nil && !t.suspect(lastResponse) {
-		now := time.Now()
-		t.last.Store(&now)
+		t.last.Store(new(time.Now()))
 	}
 }
 
