@@ -2,6 +2,7 @@ package codec
 
 import (
 	"fmt"
+	"maps"
 	"strconv"
 )
 
@@ -41,7 +42,6 @@ type Encodings struct {
 // [A-Za-z0-9._-], not all digits, unique, and not the name of a built-in encoding.
 func NewEncodings(custom map[int32]string) (Encodings, error) {
 	taken := make(map[string]bool, len(custom))
-	own := make(map[int32]string, len(custom))
 	for number, name := range custom {
 		switch {
 		case number < firstCustom:
@@ -54,9 +54,8 @@ func NewEncodings(custom map[int32]string) (Encodings, error) {
 			return Encodings{}, fmt.Errorf("custom codec %d: name %q is taken", number, name)
 		}
 		taken[name] = true
-		own[number] = name
 	}
-	return Encodings{custom: own}, nil
+	return Encodings{custom: maps.Clone(custom)}, nil
 }
 
 // Name returns the BodyEncoding for a codec: "base64" for Raw, the name of a standard or

@@ -3,13 +3,10 @@
 
 package codec
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
 // IsUnstampedSend reports whether a record without a [Stamp] was written by a gateway for a client's send.
 func IsUnstampedSend(r Record) bool {
-	checked := slices.ContainsFunc(r.Metadata, func(item Item) bool { return item.Key == keyChecked })
+	checked := indexOf(r.Metadata, keyChecked) >= 0
 	return checked || strings.HasPrefix(r.ProducerID, senderPrefix)
 }
