@@ -136,8 +136,9 @@ func (a *assignment) unserved() (n int) {
 	defer a.mu.Unlock()
 
 	for _, o := range a.owners {
-		s := o.status()
-		n += boolToInt(s.failure != nil || s.readErr != nil)
+		if s := o.status(); s.failure != nil || s.readErr != nil {
+			n++
+		}
 	}
 
 	servedElsewhere := errors.Is(a.err, ErrMoved) || errors.Is(a.err, errStandby)

@@ -23,7 +23,7 @@ type targetTopic struct {
 // messages.
 func (r *topicClient) checkTarget(ctx context.Context, to Destination) (targetTopic, error) {
 	topic, err := ydb.DescribeSettings(ctx, r.topics, to.Topic)
-	if err == nil && !hasConsumer(topic, to.Consumer) {
+	if err == nil && ydb.ConsumerOf(topic, to.Consumer) == nil {
 		// The DescribeTopic response may predate the consumer, so only the server's error proves that the consumer is
 		// missing.
 		_, err = ydb.Describe(ctx, r.topics, ydb.DescribeRequest{Path: to.Topic, Consumer: to.Consumer})

@@ -225,12 +225,10 @@ func (m *mover) awaitMoves(ctx context.Context) bool {
 	if linger == 0 {
 		return false
 	}
-	timer := time.NewTimer(linger)
-	defer timer.Stop()
 	select {
 	case <-m.added:
 		return true
-	case <-timer.C:
+	case <-time.After(linger):
 	case <-ctx.Done():
 	}
 	return false

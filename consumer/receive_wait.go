@@ -172,12 +172,7 @@ func (q *Queue) watchBriefly(ctx context.Context) bool {
 	watch := &call{watch: true, done: make(chan struct{})}
 	_, err := q.longPoll(ctx, ReceiveRequest{Wait: readYourWrites}, watch)
 
-	select {
-	case <-watch.done:
-		return true
-	default:
-		return err != nil
-	}
+	return isClosed(watch.done) || err != nil
 }
 
 // writtenEnds maps each owner to its partition's end offset at the time when a short poll first checked it.

@@ -124,7 +124,7 @@ func (s *session) poll(ctx context.Context) {
 	if err != nil && !isGone(err) {
 		return // Failing requests reveal an outage, and the next poll follows soon.
 	}
-	same := err == nil && checkIdentity(s.topicID, d.Topic) == nil && hasConsumer(d.Topic, s.spec.Consumer)
+	same := err == nil && checkIdentity(s.topicID, d.Topic) == nil && ydb.ConsumerOf(d.Topic, s.spec.Consumer) != nil
 	if !same || !s.assignment.knows(d.Partitions) {
 		s.refreshTopology()
 	}
