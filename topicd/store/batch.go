@@ -2,6 +2,7 @@ package store
 
 import (
 	"encoding/binary"
+	"maps"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -169,11 +170,7 @@ func (b *Batch) PutCounter(n uint64) {
 
 // DropTopic removes all data of the topic by one range deletion. bytes is the size of its messages' data.
 func (b *Batch) DropTopic(topic uint64, bytes int64) {
-	for k := range b.states {
-		if k.topic == topic {
-			delete(b.states, k)
-		}
-	}
+	maps.DeleteFunc(b.states, func(k stateKey, _ State) bool { return k.topic == topic })
 	from, to := topicSpan(topic)
 	b.free(keyRange{from, to}, bytes)
 }

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -86,9 +87,7 @@ func roundsOf(log wal.LogicalLog, firstOnly bool) (first, last uint64, err error
 				last = binary.BigEndian.Uint64(value)
 			}
 		}
-		if first == 0 {
-			first = last
-		}
+		first = cmp.Or(first, last)
 	}
 	return first, last, nil
 }
