@@ -170,12 +170,7 @@ func appendOps(dst []byte, ops []lease.Op, wall int64) []byte {
 		case lease.OpAttempt:
 			dst = binary.AppendUvarint(dst, uint64(op.Count))
 			dst = binary.AppendVarint(dst, op.Time-wall)
-			if op.Hash == (lease.Hash{}) {
-				dst = append(dst, 0)
-				continue
-			}
-			dst = append(dst, 1)
-			dst = append(dst, op.Hash[:]...)
+			dst = appendOptionalHash(dst, op.Hash)
 		case lease.OpDuplicate:
 			dst = binary.AppendUvarint(dst, uint64(op.Count))
 			dst = binary.AppendVarint(dst, op.Time-wall)
@@ -195,16 +190,20 @@ func appendOps(dst []byte, ops []lease.Op, wall int64) []byte {
 			dst = binary.AppendUvarint(dst, uint64(op.Count))
 			dst = binary.AppendVarint(dst, op.Time-wall)
 			dst = binary.AppendVarint(dst, op.Deadline-op.Time)
-			if op.Hash == (lease.Hash{}) {
-				dst = append(dst, 0)
-				continue
-			}
-			dst = append(dst, 1)
-			dst = append(dst, op.Hash[:]...)
+			dst = appendOptionalHash(dst, op.Hash)
 		case lease.OpPurge, lease.OpReturn:
 		}
 	}
 	return dst
+}
+
+// appendOptionalHash appends a byte that tells whether the hash is set, and then the hash if it is.
+func appendOptionalHash(dst []byte, hash lease.Hash) []byte {
+	if hash == (lease.Hash{}) {
+		return append(dst, 0)
+	}
+	dst = append(dst, 1)
+	return append(dst, hash[:]...)
 }
 
 // decoder reads varints from b and remembers whether one was malformed.
