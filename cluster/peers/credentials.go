@@ -7,6 +7,8 @@ import (
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"sqsgate/internal/connlimit"
 )
 
 // handshaker implements the peer handshake as gRPC transport credentials, on top of TLS if configured.
@@ -48,9 +50,6 @@ func (g *handshaker) ClientHandshake(ctx context.Context, authority string, raw 
 	return g.handshake(ctx, conn, true)
 }
 
-// knowable is a connection whose listener distinguishes authenticated connections; see package peer.
-type knowable interface{ Known() }
-
 // ServerHandshake performs the server side of the handshake.
 func (g *handshaker) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, _, err := g.inner.ServerHandshake(raw)
@@ -59,8 +58,8 @@ func (g *handshaker) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthIn
 		return nil, nil, err
 	}
 	accepted, info, err := g.handshake(context.Background(), conn, false)
-	if c, ok := raw.(knowable); ok && err == nil {
-		c.Known()
+	if err == nil {
+		connlimit.MarkAuthenticated(connlimit.ConnContext(context.Background(), raw))
 	}
 	return accepted, info, err
 }

@@ -8,13 +8,13 @@ import (
 	"net"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"sqsgate/cluster/peers"
+	"sqsgate/internal/connlimit"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testport"
 	"sqsgate/internal/testing/testsize"
@@ -248,46 +248,54 @@ func TestReplaysAndGarbage(t *testing.T) {
 	}
 }
 
-// door counts the connections that are marked Known.
-type door struct {
+// watchedListener reports the remote address of the first connection that the server closes.
+type watchedListener struct {
 	net.Listener
-	known atomic.Int32
+	closed chan string
 }
 
-type guest struct {
+type watchedConn struct {
 	net.Conn
-	door *door
+	closed chan string
 }
 
-func (d *door) Accept() (net.Conn, error) {
-	c, err := d.Listener.Accept()
-	return &guest{c, d}, err
+func (l watchedListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	return watchedConn{c, l.closed}, err
 }
 
-// Known is called after a successful handshake.
-func (g *guest) Known() { g.door.known.Add(1) }
+func (c watchedConn) Close() error {
+	select {
+	case c.closed <- c.RemoteAddr().String():
+	default:
+	}
+	return c.Conn.Close()
+}
 
-// The listener learns which connections are authenticated, so that it can evict the others.
-func TestGatewaysAreKnown(t *testing.T) {
+// Connections without a handshake fill the port, but must not displace that of a gateway.
+func TestStrangersDoNotEvictGateways(t *testing.T) {
 	t.Parallel()
 	s, err := peers.NewServer(options(), func(context.Context, string, []byte) ([]byte, error) { return nil, nil })
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.Must(t, err)
 	lis, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	d := &door{Listener: lis}
-	go func() { _ = s.Serve(d) }()
+	testcheck.Must(t, err)
+	table := connlimit.New(connlimit.Options{Port: "peers", Connections: 2, EvictAnonymous: true})
+	closed := make(chan string, 1)
+	go func() { _ = s.Serve(table.Listener(watchedListener{lis, closed})) }()
 	defer s.Stop(t.Context())
-	other := options()
-	other.Secrets = [][]byte{[]byte("another secret of gateways")}
-	if _, err := dial(t, other).Do(t.Context(), lis.Addr().String(), nil, nil); err == nil || d.known.Load() != 0 {
-		t.Errorf("a stranger: %v, %d known", err, d.known.Load())
+
+	_, err = dial(t, options()).Do(t.Context(), lis.Addr().String(), nil, nil)
+	testcheck.Must(t, err)
+
+	var strangers [2]net.Conn
+	for i := range strangers {
+		strangers[i], err = new(net.Dialer).DialContext(t.Context(), "tcp", lis.Addr().String())
+		testcheck.Must(t, err)
+		defer func() { _ = strangers[i].Close() }() // The server may have closed it.
 	}
-	if _, err := dial(t, options()).Do(t.Context(), lis.Addr().String(), nil, nil); err != nil || d.known.Load() != 1 {
-		t.Errorf("a gateway: %v, %d known", err, d.known.Load())
+
+	if got, want := <-closed, strangers[0].LocalAddr().String(); got != want {
+		t.Errorf("the server has closed the connection from %s, want the first stranger's from %s", got, want)
 	}
 }
 

@@ -93,8 +93,8 @@ func NewServer(o Options, h Handler) (*Server, error) {
 	return s, nil
 }
 
-// Serve accepts connections until Stop. If a connection has a method Known, Serve calls it after
-// a successful handshake.
+// Serve accepts connections until Stop. If lis belongs to a connlimit.Table, a successful handshake protects a
+// connection from eviction.
 func (s *Server) Serve(lis net.Listener) error { return s.grpc.Serve(lis) }
 
 // Stop rejects new requests, waits for in-flight requests until ctx ends, and closes all

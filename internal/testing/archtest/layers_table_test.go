@@ -66,7 +66,7 @@ var layers = []layer{
 	{"cluster", []string{"cluster/...", "internal/..."}, "this process as one of several gateways"},
 	{"cluster/members", []string{"internal/shard"}, "the pure view of the gateways"},
 	{"cluster/packed", nil, "a leaf"},
-	{"cluster/peers", []string{"cluster/packed", "internal/repeats"}, "requests from gateway to gateway: bytes"},
+	{"cluster/peers", []string{"cluster/packed", "internal/connlimit", "internal/repeats"}, "requests from gateway to gateway: bytes"},
 
 	{"consumer", []string{"consumer/...", "partition/...", "codec/...", "internal/..."}, "the consumer; the gateway calls it, never the other way"},
 	{"consumer/follow", []string{"codec"}, "what the consumer knows of a reader with its own positions"},
