@@ -62,7 +62,7 @@ func (h *endHistory) add(key historyKey, d *ydb.Description, now time.Time) map[
 	}
 	ends := make(map[int64][]pastEnd)
 	for i := range d.Partitions {
-		if p := &d.Partitions[i]; p.End > max(p.Committed, p.Start) {
+		if p := &d.Partitions[i]; p.End > p.FirstUncommitted() {
 			ends[p.ID] = withPresentEnd(known.ends[p.ID], p, d.ReadFrom, now)
 		}
 	}
@@ -72,7 +72,7 @@ func (h *endHistory) add(key historyKey, d *ydb.Description, now time.Time) map[
 
 // withPresentEnd returns those of the earlier ends that are still useful, followed by the partition's present end.
 func withPresentEnd(earlier []pastEnd, p *ydb.Partition, readFrom, now time.Time) []pastEnd {
-	ends := slices.DeleteFunc(slices.Clone(earlier), func(e pastEnd) bool { return e.offset <= max(p.Committed, p.Start) || e.offset > p.End })
+	ends := slices.DeleteFunc(slices.Clone(earlier), func(e pastEnd) bool { return e.offset <= p.FirstUncommitted() || e.offset > p.End })
 
 	// A connected reader that has not committed would have been sent a message, if there were one that it needs. A day
 	// without traffic looks the same, unless the message is remembered.

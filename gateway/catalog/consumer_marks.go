@@ -78,7 +78,7 @@ func (c *Catalog) commitHidden(ctx context.Context, q *Queue) error {
 	}
 
 	next, err := c.opts.NextOffsets(ctx, q, d)
-	if err != nil || !slices.ContainsFunc(d.Partitions, func(p ydb.Partition) bool { return next[p.ID] > max(p.Committed, p.Start) }) {
+	if err != nil || !slices.ContainsFunc(d.Partitions, func(p ydb.Partition) bool { return next[p.ID] > p.FirstUncommitted() }) {
 		return err
 	}
 	if slices.ContainsFunc(d.Partitions, func(p ydb.Partition) bool { return p.Reader != "" }) {

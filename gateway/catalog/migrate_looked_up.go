@@ -99,7 +99,7 @@ func (w *scanner) unlistLookedUp(ctx context.Context, e *replica.Entry, t *Ydb_T
 		return cmp.Or(err, ErrNotFound) // The next scan checks the restored queue again.
 	}
 
-	w.logger.LogAttrs(ctx, slog.LevelInfo, "removed a queue that nobody has created or used; its consumer stays, and CreateQueue makes it a queue again",
+	w.logger.LogAttrs(ctx, slog.LevelInfo, "removed a queue that was never created or used; its consumer stays, and CreateQueue makes it a queue again",
 		slog.String("queue", e.Name))
 	return w.creator.ruleOutRestore(ctx, &replica.Orphan{Entry: o.Entry})
 }

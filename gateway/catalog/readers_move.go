@@ -126,7 +126,7 @@ func (m *move) inFrontier(p *ydb.Partition) bool {
 
 // differs reports whether p needs a commit. A partition that waits for an ancestor is never moved forwards.
 func (m *move) differs(p *ydb.Partition) bool {
-	at := max(p.Committed, p.Start)
+	at := p.FirstUncommitted()
 	return at > m.target(p) || (at < m.target(p) && !m.waits(p))
 }
 

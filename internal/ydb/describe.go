@@ -75,6 +75,9 @@ type Partition struct {
 	WasRead      bool          // the consumer was sent messages in the last day, and since the tablet restarted
 }
 
+// FirstUncommitted returns the first offset that the topic still has and the consumer has not committed.
+func (p *Partition) FirstUncommitted() int64 { return max(p.Committed, p.Start) }
+
 // NewestWrite returns LastWrite, unless that is unknown or the other statistics show a later write, as they can after a
 // transaction. It then returns now, which is the server's time.
 func (p *Partition) NewestWrite(now time.Time) time.Time {
