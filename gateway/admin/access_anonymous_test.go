@@ -10,8 +10,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-
-	"sqsgate/internal/testing/testcheck"
 )
 
 // The routes that stay open on a port without credentials must show a web page no queue.
@@ -34,8 +32,7 @@ func TestOpenRoutesOfAPortWithoutCredentials(t *testing.T) {
 		"a client's certificate":   {options: certified, host: "sqs.example", metrics: true, details: true},
 	} {
 		tt.options.Checks = map[string]Check{"catalog": func(context.Context) error { return errors.New(detail) }}
-		port, err := New(tt.options)
-		testcheck.Must(t, err)
+		port := New(tt.options)
 		request := func(path string) *httptest.ResponseRecorder {
 			r := httptest.NewRequest(http.MethodGet, "http://"+tt.host+path, nil)
 			r.TLS = &tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{{}}}}

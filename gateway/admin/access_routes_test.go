@@ -34,8 +34,7 @@ func portWithAllRoutes(t *testing.T, o Options) *access {
 	o.Queues = func() error { return nil }
 	o.Reset = func(context.Context) error { return nil }
 
-	handler, err := New(o)
-	testcheck.Must(t, err)
+	handler := New(o)
 	port, _ := handler.(*access)
 	return port
 }

@@ -22,10 +22,7 @@ func TestMain(m *testing.M) {
 
 func get(t *testing.T, o Options, path string) *httptest.ResponseRecorder {
 	t.Helper()
-	h, err := New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	h := New(o)
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost"+path, nil))
 	return w
@@ -121,13 +118,10 @@ func TestReadyzBoundsItsChecks(t *testing.T) {
 
 // Every route except the probes requires the token, and /readyz shows details only with it.
 func TestToken(t *testing.T) {
-	h, err := New(Options{
+	h := New(Options{
 		Token: "0123456789abcdef", Local: true, Profiles: true, Queues: func() error { return nil },
 		Checks: map[string]Check{"cluster": func(context.Context) error { return errors.New("no route to 10.1.1.1") }},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, tt := range []struct {
 		path, authorization string
 		status              int
@@ -177,10 +171,7 @@ func TestPagesOfOtherSites(t *testing.T) {
 		{false, "metrics.example", "", http.StatusOK},
 		{false, "metrics.example", "cross-site", http.StatusForbidden},
 	} {
-		h, err := New(Options{Local: tt.local})
-		if err != nil {
-			t.Fatal(err)
-		}
+		h := New(Options{Local: tt.local})
 		r := httptest.NewRequest(http.MethodGet, "/metrics", nil)
 		r.Host = tt.host
 		if tt.site != "" {

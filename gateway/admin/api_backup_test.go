@@ -43,10 +43,7 @@ func TestBackupNeedsTheAccessOfAPeek(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			closed, c.options.API = false, secretQueues{}
-			h, err := New(c.options)
-			if err != nil {
-				t.Fatal(err)
-			}
+			h := New(c.options)
 			r, w := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "http://localhost/api/backup", nil), httptest.NewRecorder()
 			if c.header != "" {
 				r.Header.Set(c.header, "Bearer "+token)

@@ -54,10 +54,7 @@ func TestMessagesNeedATokenBeyondLoopback(t *testing.T) {
 				t.Fatal(err)
 			}
 			c.options.API, c.options.Audit = secretQueues{}, log
-			h, err := New(c.options)
-			if err != nil {
-				t.Fatal(err)
-			}
+			h := New(c.options)
 			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "http://"+c.host+"/api/queues/q/messages?group=blue&contains=secret", nil)
 			r.RemoteAddr = "127.0.0.1:1"
 			if c.header != "" {

@@ -24,10 +24,7 @@ type guessedPort struct {
 
 func newGuessedPort(t *testing.T) guessedPort {
 	t.Helper()
-	h, err := New(Options{Token: rightToken, Proxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/32")}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	h := New(Options{Token: rightToken, Proxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/32")}})
 	return guessedPort{t, h}
 }
 

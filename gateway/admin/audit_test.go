@@ -35,10 +35,7 @@ func TestCredentialsAndAudit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		h, err := New(Options{Token: token, ClientCertificate: true, Audit: log, Forwarders: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		h := New(Options{Token: token, ClientCertificate: true, Audit: log, Forwarders: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}})
 		w, r := httptest.NewRecorder(), httptest.NewRequest(c.method, "/metrics?token=hush", nil)
 		r.TLS = c.tls
 		r.Header.Set("X-Forwarded-For", "203.0.113.1, 198.51.100.7")
@@ -72,8 +69,7 @@ func TestAChangeHasOneAuditRecord(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "audit.log")
 		log, err := audit.Open(audit.Options{Path: path})
 		testcheck.Must(t, err)
-		h, err := New(Options{Local: true, API: editedQueues{}, Audit: log})
-		testcheck.Must(t, err)
+		h := New(Options{Local: true, API: editedQueues{}, Audit: log})
 		h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, url, nil))
 		testcheck.Must(t, log.Close())
 		if raw, _ := os.ReadFile(path); strings.Count(string(raw), "\n") != 1 || !strings.Contains(string(raw), want) {

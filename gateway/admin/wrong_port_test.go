@@ -5,8 +5,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-
-	"sqsgate/internal/testing/testcheck"
 )
 
 // redirectingConsole redirects every request, as the console does with those for the root.
@@ -41,8 +39,7 @@ func TestAWSClientsLearnOfTheWrongPort(t *testing.T) {
 		{withConsole, http.MethodGet, "/readyz?Action=x", "", http.StatusOK, ""},
 		{Options{Token: "secret"}, http.MethodPost, "/api/reset", formType, http.StatusUnauthorized, ""},
 	} {
-		h, err := New(tt.opts)
-		testcheck.Must(t, err)
+		h := New(tt.opts)
 		r := httptest.NewRequest(tt.method, "http://localhost"+tt.path, nil)
 		r.Header.Set("Content-Type", tt.contentType)
 		w := httptest.NewRecorder()

@@ -16,8 +16,8 @@ func TestLargestTypesDoNotGrow(t *testing.T) {
 		ceiling   int
 	}{
 		{"consumer/lease", "Machine", 311},
-		{"gateway/broker", "Broker", 182},
-		{"gateway", "Server", 135},
+		{"gateway/broker", "Broker", 172},
+		{"gateway", "Server", 134},
 	} {
 		method := regexp.MustCompile(`(?m)^func \((\w+ )?\*?` + large.name + `\) `)
 		count := 0

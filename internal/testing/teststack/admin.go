@@ -43,8 +43,7 @@ func (s *Stack) AdminGetRemote(path string, status int, into any) string {
 func (s *Stack) serveAdmin(o admin.Options, method, path string) *httptest.ResponseRecorder {
 	s.T.Helper()
 	o.API = s.Server.Overview()
-	h, err := admin.New(o)
-	testcheck.Must(s.T, err)
+	h := admin.New(o)
 
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequest(method, "http://localhost"+path, nil))

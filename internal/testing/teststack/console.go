@@ -27,8 +27,7 @@ func (s *Stack) OpenConsole(opts console.Options) *Browser {
 	c, err := s.Server.NewConsole(opts)
 	testcheck.Must(s.T, err)
 	s.T.Cleanup(c.Close)
-	h, err := admin.New(admin.Options{Console: c, Local: true, Token: opts.Token, Audit: opts.Audit})
-	testcheck.Must(s.T, err)
+	h := admin.New(admin.Options{Console: c, Local: true, Token: opts.Token, Audit: opts.Audit})
 	return &Browser{s.T, h, http.Header{}}
 }
 

@@ -191,8 +191,7 @@ func TestConsoleKeepsItsMessagesIfTheBlockedGroupsStall(t *testing.T) {
 			c, err := console.New(console.Options{Gateway: stalledGroups{s.Server.Console(), onlyRanking}, Catalog: s.Catalog})
 			testcheck.Must(t, err)
 			t.Cleanup(c.Close)
-			handler, err := admin.New(admin.Options{Console: c, Local: true})
-			testcheck.Must(t, err)
+			handler := admin.New(admin.Options{Console: c, Local: true})
 
 			began := time.Now()
 			(&teststack.Browser{T: t, Handler: handler, Header: http.Header{}}).WantPage(http.StatusOK, "/ui/queues/q.fifo/messages", want, "a later body")

@@ -25,8 +25,7 @@ import (
 // adminPort serves the admin port of a stack over real HTTP.
 func adminPort(t *testing.T, s *teststack.Stack) *httptest.Server {
 	t.Helper()
-	h, err := admin.New(admin.Options{API: s.Server.Overview()})
-	testcheck.Must(t, err)
+	h := admin.New(admin.Options{API: s.Server.Overview()})
 	web := httptest.NewServer(h)
 	t.Cleanup(web.Close)
 	return web

@@ -17,8 +17,7 @@ import (
 // throttlingWarnings returns a queue's warnings from an admin port that explains throttling. c may be nil.
 func throttlingWarnings(t *testing.T, s *teststack.Stack, opts console.Options, c *console.Console, name string) string {
 	t.Helper()
-	port, err := admin.New(admin.Options{API: s.Server.Overview(), Local: true, Throttling: s.Server.Throttling(opts, c)})
-	testcheck.Must(t, err)
+	port := admin.New(admin.Options{API: s.Server.Overview(), Local: true, Throttling: s.Server.Throttling(opts, c)})
 
 	w := httptest.NewRecorder()
 	port.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost/api/queues/"+name, nil))

@@ -224,8 +224,7 @@ func TestOffsetInAChildSurvivesASkipButNotASeek(t *testing.T) {
 func TestSeekOutlastsItsClient(t *testing.T) {
 	t.Parallel()
 	runSplitQueue(t, "", func(t *testing.T, l *splitQueue) {
-		port, err := admin.New(admin.Options{API: l.a.Server.Overview(), Local: true})
-		testcheck.Must(t, err)
+		port := admin.New(admin.Options{API: l.a.Server.Overview(), Local: true})
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, cancel)
 

@@ -144,8 +144,7 @@ func (q *observedQueue) observers(t *testing.T) (all []observer) {
 	pages, err := q.Server.NewConsole(console.Options{})
 	testcheck.Must(t, err)
 	t.Cleanup(pages.Close)
-	port, err := admin.New(admin.Options{Gatherer: registry, Queues: q.Server.Unserved, API: q.Server.Overview(), Console: pages, Local: true})
-	testcheck.Must(t, err)
+	port := admin.New(admin.Options{Gatherer: registry, Queues: q.Server.Unserved, API: q.Server.Overview(), Console: pages, Local: true})
 
 	routes := append(readOnlyRoutes(t, port, pages), "/api/queues?depth=true")
 	for _, queue := range []string{"orders", "orders@audit", "orders@billing"} {
