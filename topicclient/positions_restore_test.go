@@ -184,7 +184,8 @@ func TestReaderRunsThroughARestore(t *testing.T) {
 		e.write(0, "a")
 		r := e.open(l.options())
 		backup := e.backUp()
-		e.consume(r, topicclient.ConsumeOptions{Handler: func(ctx context.Context, batch []topicclient.Received) error {
+		oneBatch := topicclient.BatchOptions{MaxWait: 100 * time.Millisecond} // Both lost messages must reach the handler.
+		e.consume(r, topicclient.ConsumeOptions{Batch: oneBatch, Handler: func(ctx context.Context, batch []topicclient.Received) error {
 			if string(batch[0].Body) == "lost" {
 				testcheck.Sleep(time.Minute)
 			}
