@@ -227,8 +227,7 @@ func (w *sharingRun) step() {
 
 // observe reads the YDB topics, and requires a permitted cause for each new message.
 func (w *sharingRun) observe() {
-	w.explainDeliveries()
-	unknown := w.unknownQueues()
+	unknown := w.unexplainedQueues()
 	w.require(len(unknown) == 0, "the queues %q have appeared without a call", unknown)
 	before := maps.Clone(w.contents)
 	for _, path := range []string{"a", "b", "c", snsDirectory + "t", snsDirectory + "u"} {
@@ -248,15 +247,24 @@ func (w *sharingRun) observe() {
 	}
 }
 
-// unknownQueues returns the queues that the server has and the oracle lacks.
-func (w *sharingRun) unknownQueues() []string {
-	return slices.DeleteFunc(slices.Clone(sharingQueues), func(name string) bool { return w.queues[name] != nil || !w.stack.Catalog.Has(name) })
+// unexplainedQueues tells the oracle of the queues that permitted subscriptions have added, and returns the other ones
+// that it lacks. It asks for each queue once, because a delivery can add it at any moment.
+func (w *sharingRun) unexplainedQueues() (names []string) {
+	for _, name := range sharingQueues {
+		switch {
+		case w.queues[name] != nil, !w.stack.Catalog.Has(name):
+		case slices.Contains(w.deliveredTo, name):
+			w.queues[name] = w.queue(name)
+		default:
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // explainQueues requires that the queues that a call has added by a lookup are permitted, and tells the oracle of them.
 func (w *sharingRun) explainQueues(a *actor) {
-	w.explainDeliveries()
-	for _, name := range w.unknownQueues() {
+	for _, name := range w.unexplainedQueues() {
 		q := w.queue(name)
 		_, joins := w.contents[q.path]
 		w.require(w.addsConsumers && joins && w.mayJoin(a, q), "a lookup by %s has added the queue %s", a.name, name)
@@ -270,15 +278,6 @@ func (w *sharingRun) permitDeliveries(a *actor, q *resource) {
 	if w.addsConsumers {
 		w.require(w.queues[q.name] != nil || w.mayJoin(a, q), "a subscription by %s may add the queue %s", a.name, q.name)
 		w.deliveredTo = append(w.deliveredTo, q.name)
-	}
-}
-
-// explainDeliveries tells the oracle of the queues that permitted subscriptions have added.
-func (w *sharingRun) explainDeliveries() {
-	for _, name := range w.unknownQueues() {
-		if slices.Contains(w.deliveredTo, name) {
-			w.queues[name] = w.queue(name)
-		}
 	}
 }
 
