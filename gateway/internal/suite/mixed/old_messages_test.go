@@ -172,6 +172,21 @@ func TestCreateQueueStoresTheDefaultPeriodThatItNames(t *testing.T) {
 	})
 }
 
+// Services and tools repeat CreateQueue with the attributes that the queue reports.
+func TestCreateQueueThatMatchesTheQueueExpiresNothing(t *testing.T) {
+	t.Parallel()
+	runInThePast(t, func(t *testing.T, app *pastApplication) {
+		app.createBacklog("q", teststack.DefaultConsumer)
+		s := app.startGateway(t)
+		s.WantVisible("q", 2)
+
+		s.CreateQueue("q", object{period: defaultPeriod})
+		s.WantStoredAttribute("q", period, "")
+		testcheck.Elapse(time.Minute)
+		wantInAnyOrder(s, "q", "new", "old")
+	})
+}
+
 func TestDefaultPeriodExpiresMessagesOnAGatewaysTopic(t *testing.T) {
 	t.Parallel()
 	runInThePast(t, func(t *testing.T, app *pastApplication) {
