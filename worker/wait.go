@@ -11,7 +11,8 @@ import (
 
 // After [Wait], a head leaves its handler, and pauses with its lease. Each successful call resumes some paused heads. A round
 // without a success makes one call. If that goes on, this process may be at fault, so it gives its messages back.
-// Any outcome other than Wait has that effect of a success, or bad messages could take up every round.
+// Any outcome other than Wait resumes heads as a success does, or bad messages could take up every round. But only a success
+// shows that this process works.
 
 const (
 	round = time.Second
@@ -49,6 +50,7 @@ type waits struct {
 	logged  time.Time
 
 	succeeded time.Time // when the call of the last success began
+	fruitless int       // rounds that have begun since that success
 	quiet     int       // rounds that have begun since the last outcome other than Wait
 	failures  int       // messages that have begun to wait since then
 
@@ -97,10 +99,10 @@ func (w *Worker) pauseLocked(ctx context.Context, j *job) (waits bool) {
 
 	if succeeded {
 		s.succeeded = j.started
+		s.fruitless, s.burst = 0, 0
 	}
 	if decided {
 		s.quiet, s.failures = 0, 0
-		s.burst = 0
 		w.resumeLocked(false)
 	}
 	if waits || s.gauged > 0 {
@@ -207,6 +209,7 @@ func (w *Worker) runRounds(ctx, calls context.Context) error {
 	for sleep(ctx, round) == nil {
 		received := w.receiveIfDown(ctx, calls)
 		w.startAfter(calls, func() {
+			w.waits.fruitless++
 			w.waits.quiet++
 			if received { // What it gave back now would come before the messages that it has not yet tried.
 				w.waits.burst = 0
@@ -231,7 +234,7 @@ func (w *Worker) startGivingBackLocked() {
 	}
 
 	hold := patience
-	if s.quiet <= int(patience/round) {
+	if s.fruitless <= int(patience/round) {
 		hold = busyPatience
 	}
 	left := 1 + s.burst

@@ -386,3 +386,31 @@ func TestWithoutUndoLongJobsResumeInAllHandlers(t *testing.T) {
 		s.expect(url, "0", "0")
 	})
 }
+
+// Both instances find the malformed message before they use their database.
+func TestRetriedMessageDoesNotHideABrokenInstance(t *testing.T) {
+	bubble(t, func(t *testing.T, s *stack) {
+		url := s.create("q.fifo", nil)
+		s.sendJobs(url, 5)
+		s.sendGroup(url, "bad", "bad")
+		start := func(db *database) {
+			s.run(worker.Options{QueueURL: url, Handler: func(ctx context.Context, m worker.Message) worker.Outcome {
+				if m.Body == "bad" {
+					return worker.RetryAfter(2 * time.Second)
+				}
+				return db.store(ctx, []worker.Message{m})
+			}})
+		}
+
+		start(new(database))
+		testcheck.Sleep(3 * time.Second)
+		healthy := new(database)
+		healthy.up.Store(true)
+		start(healthy)
+		testcheck.Sleep(time.Minute)
+
+		if stored := len(healthy.messages()); stored != 5 {
+			t.Errorf("the healthy instance has stored %d messages, want 5", stored)
+		}
+	})
+}
