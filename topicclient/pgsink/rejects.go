@@ -18,7 +18,7 @@ func insertReject(ctx context.Context, tx pgx.Tx, p topicclient.Position, m topi
 	}
 	_, err := tx.Exec(ctx, `INSERT INTO sqsgate_rejects (topic, topic_id, consumer, partition, message_offset, written_at, group_id,
 		deduplication_id, body, codec, attributes, attribute_types, error) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13) ON CONFLICT DO NOTHING`,
-		withTypes, p.Topic, p.TopicID, p.Consumer, m.Partition, m.Offset, m.WrittenAt, m.GroupID, m.DeduplicationID, m.Body, m.Codec, attributes, m.AttributeTypes, textOf(cause))
+		withTypes(tx), p.Topic, p.TopicID, p.Consumer, m.Partition, m.Offset, m.WrittenAt, m.GroupID, m.DeduplicationID, m.Body, m.Codec, attributes, m.AttributeTypes, textOf(cause))
 	return err
 }
 

@@ -14,7 +14,12 @@ import (
 )
 
 // withTypes lets pgx encode UUIDs and JSON, also if the pool uses no prepared statements. PostgreSQL plans each call anew.
-const withTypes = pgx.QueryExecModeCacheDescribe
+func withTypes(tx pgx.Tx) pgx.QueryExecMode {
+	if tx.Conn().Config().DescriptionCacheCapacity == 0 {
+		return pgx.QueryExecModeDescribeExec
+	}
+	return pgx.QueryExecModeCacheDescribe
+}
 
 // original is a row of sqsgate_deduplication.
 type original struct {
@@ -49,7 +54,7 @@ func withoutRepeats(ctx context.Context, tx pgx.Tx, position int64, p topicclien
 	originals := map[[16]byte]original{}
 	// A join, or a plan that was prepared for a small table, could scan the whole table. ForEachRow returns the error.
 	rows, _ := tx.Query(ctx, `SELECT key, message_offset, queue, written_at FROM unnest($1::uuid[]) AS wanted,
-		LATERAL (SELECT * FROM sqsgate_deduplication WHERE key = wanted LIMIT 1) AS d`, withTypes, keys)
+		LATERAL (SELECT * FROM sqsgate_deduplication WHERE key = wanted LIMIT 1) AS d`, withTypes(tx), keys)
 	_, err := pgx.ForEachRow(rows, []any{&key, &o.offset, &o.queue, &o.writtenAt}, func() error {
 		originals[key] = o
 		return nil
@@ -79,7 +84,7 @@ func withoutRepeats(ctx context.Context, tx pgx.Tx, position int64, p topicclien
 	_, err = tx.Exec(ctx, `INSERT INTO sqsgate_deduplication (key, message_offset, queue, written_at, position)
 		SELECT DISTINCT ON (key) *, $5::bigint FROM unnest($1::uuid[], $2::bigint[], $3::bigint[], $4::timestamptz[]) AS m(key, n) ORDER BY key, n DESC
 		ON CONFLICT (key) DO UPDATE SET (message_offset, queue, written_at, position) =
-			(excluded.message_offset, excluded.queue, excluded.written_at, excluded.position)`, withTypes, keys, offsets, queues, times, position)
+			(excluded.message_offset, excluded.queue, excluded.written_at, excluded.position)`, withTypes(tx), keys, offsets, queues, times, position)
 	return batch, err
 }
 

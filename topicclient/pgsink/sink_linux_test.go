@@ -189,11 +189,15 @@ func testBinaryNames(_ *testing.T, f *fixture) {
 // These modes are usual behind a connection pooler.
 func testNoPreparedStatements(t *testing.T, f *fixture, address string) {
 	f.write(orders, 0, "a", "bad", "a", "b")
-	for _, mode := range []string{"exec", "simple_protocol"} {
-		opts := f.options(orders, mode)
+	for name, mode := range map[string]string{
+		"exec":     "exec",
+		"simple":   "simple_protocol",
+		"uncached": "exec&statement_cache_capacity=0&description_cache_capacity=0",
+	} {
+		opts := f.options(orders, name)
 		opts.Pool = f.connect(address + "&default_query_exec_mode=" + mode)
 		f.drain(opts)
-		f.wantStored(mode, "a b")
+		f.wantStored(name, "a b")
 		if _, bad, err := f.sink(opts).Retry(t.Context()); bad != 1 || err != nil {
 			t.Errorf("Retry: got %d bad messages and %v, want 1", bad, err)
 		}
