@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -108,12 +109,18 @@ func TestReplayedDeadLetterKeepsItsSource(t *testing.T) {
 			audit, other := jobs+"@audit", "other"+suffix
 			s.CreateQueue(audit, teststack.Sharded(jobs, 1))
 			s.CreateQueue(other, teststack.Sharded(other, 1))
+			wantBoth := func(queue string) { // Their groups differ, so they have no order.
+				t.Helper()
+				if got := slices.Sorted(slices.Values(s.Drain(queue))); !slices.Equal(got, []string{"a", "b!"}) {
+					t.Errorf("%s received %q, want a and b!", queue, got)
+				}
+			}
 			testcheck.Elapse(time.Minute)
 			s.SendGrouped(jobs, "a", "b!")
-			s.WantDrained(audit, "a", "b!")
+			wantBoth(audit)
 			s.FailAll(jobs)
 			letters := s.PeekMessages(dead + "/messages").Messages
-			s.WantDrained(dead, "a", "b!")
+			wantBoth(dead)
 			testcheck.Elapse(time.Minute)
 
 			replay := func(to string) []operator.Message {
@@ -139,7 +146,7 @@ func TestReplayedDeadLetterKeepsItsSource(t *testing.T) {
 
 			s.StartMove(dead, "", 0)
 			s.WantMove(dead, "COMPLETED 2/2", teststack.SleepSecond)
-			s.WantDrained(jobs, "a", "b!")
+			wantBoth(jobs)
 			s.WantDrained(audit)
 		})
 	}
