@@ -2,6 +2,7 @@ package mixed_test
 
 import (
 	"maps"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -170,6 +172,53 @@ func TestCreateQueueStoresTheDefaultPeriodThatItNames(t *testing.T) {
 		s.WantStoredAttribute("q", period, defaultPeriod)
 		wantTopicPeriod(s, 4*day+time.Hour)
 	})
+}
+
+func TestCreateQueueNoticesThatTheTopicWasJustShortened(t *testing.T) {
+	t.Parallel()
+	old := teststack.Options{Profile: topicd.Profile244, Log: new(testcheck.Log)}
+	teststack.Run(t, old, func(_ *testing.T, s *teststack.Stack) {
+		keep := func(d time.Duration) {
+			s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", SetRetentionPeriod: durationpb.New(d)})
+		}
+		s.CreateYDBTopic("/local/q", 1, teststack.DefaultConsumer)
+		keep(7 * day)
+		s.CreateQueue("q", object{period: defaultPeriod})
+		wantTopicPeriod(s, 7*day)
+
+		keep(day)
+		testcheck.Elapse(10 * time.Second)
+		s.CreateQueue("q", object{period: defaultPeriod})
+		wantTopicPeriod(s, 4*day+time.Hour)
+	})
+}
+
+// A client must repeat the call after an outage, but can use the queue without the gateway's permission to alter the topic.
+func TestCreateQueueThatCannotRaiseTheTopicsRetention(t *testing.T) {
+	t.Parallel()
+	for status, want := range map[Ydb.StatusIds_StatusCode]int{
+		Ydb.StatusIds_UNAVAILABLE:  http.StatusServiceUnavailable,
+		Ydb.StatusIds_UNAUTHORIZED: http.StatusOK,
+	} {
+		old := teststack.Options{Profile: topicd.Profile244, Log: new(testcheck.Log)}
+		teststack.Run(t, old, func(t *testing.T, s *teststack.Stack) {
+			s.CreateYDBTopic("/local/q", 1, teststack.DefaultConsumer)
+			s.CreateQueue("q", nil)
+			s.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+				if p.Method == "AlterTopic" {
+					f.Status = status
+				}
+				return f
+			})
+
+			got, err := s.Do(t.Context(), s.Request("CreateQueue", object{"QueueName": "q", "Attributes": object{period: defaultPeriod}}))
+			testcheck.Must(t, err)
+			if got.Status != want {
+				t.Errorf("after %v, CreateQueue has the status %d, want %d", status, got.Status, want)
+			}
+			wantTopicPeriod(s, day)
+		})
+	}
 }
 
 // Services and tools repeat CreateQueue with the attributes that the queue reports.
