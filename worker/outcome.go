@@ -59,8 +59,8 @@ func Ack() Outcome { return Outcome{kind: kindAck} }
 // no other group. It also applies after Options.HandlerTimeout, because a dependency can hang.
 //
 // While other calls succeed, the pauses grow from 0.1 to 10 seconds, and the retries leave half of the handlers to new messages.
-// While all return Wait, the Worker retries one message per second. On sqsgate, it then also receives only one per second,
-// and once it finds none, gives those that have waited ten seconds back uncounted, so that other Workers get them.
+// While all return Wait, the Worker retries one message per second. On sqsgate, it then also receives only one per second.
+// If no call succeeds and it finds none, it gives those that have waited ten seconds back uncounted, for other Workers.
 // In its first hour, a message that fails beside successes is offered to them every five minutes.
 //
 // Beyond 2,000 waiting messages or 64 MiB, and on servers that cannot undo a receive, each call whose messages wait counts

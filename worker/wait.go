@@ -20,7 +20,7 @@ const (
 	patience = 10 * round
 	// busyPatience replaces it while other calls succeed. Those may only filter messages, and hide a broken process.
 	busyPatience = 5 * time.Minute
-	// failuresOfAnOutage is how many messages must begin to wait, with no success in between, to end the long polls.
+	// failuresOfAnOutage is how many messages must begin to wait, with no other outcome in between, to end the long polls.
 	failuresOfAnOutage = 10
 	// offerTime is the age up to which a failing message is given back. Then it stays, or its lease would never reach
 	// the 12 hours that move it towards the dead-letter queue.
