@@ -184,8 +184,7 @@ func (c *simContest) create(ctx context.Context, at *catalog.Catalog, name strin
 	if snsentry.Is(name) {
 		q, _, err = at.SNS().Create(ctx, catalog.CreateRequest{Name: name}, c.name)
 	} else {
-		// The attribute marks the consumer as used, as a real journal would.
-		q, _, err = at.Create(ctx, catalog.CreateRequest{Name: name, FIFO: strings.HasSuffix(name, ".fifo"), Attributes: attributes{unread: "3600"}})
+		q, _, err = at.Create(ctx, catalog.CreateRequest{Name: name, FIFO: strings.HasSuffix(name, ".fifo")})
 	}
 	if _, foreign := c.w.foreign.Load(q.TopicCreated); err == nil && foreign == q.OnOwnTopic() {
 		c.w.t.Errorf("%s %x is on a foreign topic: %v, but takes it for its own: %v", name, q.Incarnation, foreign, q.OnOwnTopic())

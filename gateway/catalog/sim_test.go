@@ -16,6 +16,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -126,8 +127,17 @@ func (g *simGateway) start() {
 		Topics: Ydb_Topic_V1.NewTopicServiceClient(conn), Scheme: Ydb_Scheme_V1.NewSchemeServiceClient(conn),
 		RefreshInterval: 10 * time.Second, SnapshotAfter: 20,
 		Journals: fakeJournals{
-			create: func(_ context.Context, q catalog.Queue) error {
+			create: func(ctx context.Context, q catalog.Queue) error {
 				g.creating.Store(q.Topic, q.Incarnation)
+				if !strings.Contains(q.Name, "@") {
+					return nil
+				}
+
+				// Without a journal, such a queue's consumer would count as another application's.
+				resp, err := Ydb_Topic_V1.NewTopicServiceClient(conn).CreateTopic(ctx, plainTopic(stateOf(q)))
+				if err := ydb.Operation(resp.GetOperation(), err, nil); !ydb.Is(err, Ydb.StatusIds_ALREADY_EXISTS) {
+					return err
+				}
 				return nil
 			},
 			remove: func(ctx context.Context, q catalog.Queue) error {
