@@ -55,7 +55,7 @@ func (l TopicLog) FirstSince(ctx context.Context, spans []consumer.Span, since t
 func (l TopicLog) nextOffsets(ctx context.Context, d *ydb.Description) (catalog.Offsets, error) {
 	var spans []consumer.Span
 	for _, p := range d.Partitions {
-		spans = append(spans, consumer.Span{Partition: p.ID, From: max(p.Committed, p.Start), End: p.End})
+		spans = append(spans, consumer.Span{Partition: p.ID, From: p.FirstUncommitted(), End: p.End})
 	}
 
 	found, err := l.FirstSince(ctx, spans, d.ReadFrom)

@@ -85,7 +85,7 @@ func stored(p *ydb.Partition) consumer.Span {
 }
 
 func uncommitted(p *ydb.Partition) consumer.Span {
-	return consumer.Span{Partition: p.ID, From: max(p.Committed, p.Start), End: p.End}
+	return consumer.Span{Partition: p.ID, From: p.FirstUncommitted(), End: p.End}
 }
 
 // mayBeHidden returns the uncommitted messages that the reader's start time may hide. Searching them costs a storage blob of
