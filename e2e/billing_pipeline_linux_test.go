@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -125,6 +126,12 @@ func (b *billing) startBalancer() {
 			r.Out.URL.Host = "" // The request fails if no gateway runs.
 			if gateways := b.gateways(); len(gateways) > 0 {
 				r.SetURL(&url.URL{Scheme: "http", Host: gateways[rand.IntN(len(gateways))].addr.SQS})
+			}
+
+			// The server closes the incoming body when the response begins, and a late read of it would cut that response short.
+			if r.Out.Body != nil {
+				body, _ := io.ReadAll(r.Out.Body) // The transport rejects a body that is too short.
+				r.Out.Body = io.NopCloser(bytes.NewReader(body))
 			}
 		},
 		Transport:    &http.Transport{MaxIdleConnsPerHost: 300},

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"strings"
@@ -40,13 +39,6 @@ func newRelay(t *testing.T, s *server) *relay {
 	}
 	r.port = listen(t, proxy)
 	return r
-}
-
-// listen serves on loopback, and returns the port with its colon.
-func listen(t *testing.T, handler http.Handler) string {
-	server := httptest.NewServer(handler)
-	t.Cleanup(server.Close)
-	return server.URL[strings.LastIndex(server.URL, ":"):]
 }
 
 func (r *relay) want(what string, status int) {

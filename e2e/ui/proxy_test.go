@@ -1,6 +1,8 @@
 package ui
 
 import (
+	"bytes"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -11,6 +13,26 @@ import (
 
 const prefix = "/tools/sqs"
 
+// listen serves on loopback, and returns the port with its colon.
+//
+// It reads each request's body first, as nginx does. A server closes that body when the response begins. If a
+// ReverseProxy has not yet checked for the body's end by then, it cuts the response short.
+func listen(t *testing.T, handler http.Handler) string {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, err := io.ReadAll(r.Body)
+		if err != nil { // The browser has cancelled the request.
+			w.WriteHeader(http.StatusBadRequest)
+			return
+		}
+
+		buffered := r.Clone(r.Context())
+		buffered.Body = io.NopCloser(bytes.NewReader(body))
+		handler.ServeHTTP(w, buffered)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL[strings.LastIndex(server.URL, ":"):]
+}
+
 // browseThroughProxy returns a browser behind a proxy that removes prefix, decodes the path as nginx
 // does, and says nothing about either. The proxy passes on the requests that admit accepts.
 func (s *server) browseThroughProxy(admit func(*http.Request) bool) *browser {
@@ -20,15 +42,14 @@ func (s *server) browseThroughProxy(admit func(*http.Request) bool) *browser {
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
 	}
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	port := listen(s.t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, prefix+"/") && admit(r) {
 			forward.ServeHTTP(w, r)
 		} else {
 			w.WriteHeader(http.StatusBadGateway)
 		}
 	}))
-	s.t.Cleanup(proxy.Close)
-	return newBrowser(s.t, proxy.URL+prefix)
+	return newBrowser(s.t, "http://127.0.0.1"+port+prefix)
 }
 
 func TestPathPrefix(t *testing.T) {
