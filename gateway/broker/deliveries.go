@@ -129,7 +129,7 @@ func (b *Broker) unfinishedPublications(ctx context.Context, source *Queue) ([]f
 // lastUncommitted returns the last offset of each partition that has uncommitted messages.
 func lastUncommitted(described []forward.Offsets) (last []forward.Written) {
 	for _, p := range described {
-		if p.End > max(p.Start, p.Committed) {
+		if p.End > p.FirstUncommitted() {
 			last = append(last, forward.Written{Partition: p.Partition, Offset: p.End - 1})
 		}
 	}

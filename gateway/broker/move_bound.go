@@ -93,7 +93,7 @@ func (b *Broker) lookupBounded(ctx context.Context, source, ends string) (*Queue
 func formatEnds(described []forward.Offsets) string {
 	text := []byte(endsPrefix)
 	for _, p := range described {
-		if max(p.Start, p.Committed) < p.End {
+		if p.FirstUncommitted() < p.End {
 			text = fmt.Appendf(text, " "+endFormat, p.Shard, p.Partition, p.End)
 		}
 	}

@@ -79,6 +79,9 @@ type Offsets struct {
 	Committed int64 `msg:"c"`
 }
 
+// FirstUncommitted returns the first offset that the topic still has and the consumer has not committed.
+func (o Offsets) FirstUncommitted() int64 { return max(o.Start, o.Committed) }
+
 // Peek is the wire form of consumer.PeekRequest, with the number of bytes to show of each body.
 type Peek struct {
 	Partition    int64  `msg:"p"`
