@@ -28,9 +28,9 @@ import (
 
 // The errors of a claim that its topic refutes. The queue must be rolled back.
 var (
-	// errWithdrawn means that the create record was wrong about the topic. A request that creates the queue starts again,
-	// and any other finds no queue.
-	errWithdrawn = fmt.Errorf("%w: its topic is not the expected one, so %w", ErrNotFound, errTryAgain)
+	// errWithdrawn means that the create record was wrong about the topic or its consumer. A request that creates the queue
+	// starts again, and any other finds no queue.
+	errWithdrawn = fmt.Errorf("%w: its topic or consumer is not the expected one, so %w", ErrNotFound, errTryAgain)
 	// errNoSplitting means that the cluster has created the topic without the settings that would confirm the claim.
 	errNoSplitting = fmt.Errorf("%w: %w", ErrRejected, api.Errorf(api.UnsupportedOperation,
 		"The YDB cluster ignores the autopartitioning settings of new topics. Turn on its feature flag enable_topic_split_merge."))

@@ -6,15 +6,19 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	sdk "github.com/ydb-platform/ydb-go-sdk/v3"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"sqsgate/gateway/admin"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
+	"sqsgate/internal/ydb"
 	"sqsgate/topicclient"
 	"sqsgate/topicd"
 )
@@ -111,6 +115,117 @@ func TestReadersConsumerCannotBecomeAQueue(t *testing.T) {
 		l.WantError("ReceiveMessage", object{"QueueUrl": claimedLedger}, http.StatusBadRequest, "sqsgate readers")
 		l.wantLedger(t, topicclient.ReaderOptions{}, "event")
 	})
+}
+
+// interceptConsumerAdding applies a fault to the AlterTopic requests with which a gateway adds a consumer.
+func (l library) interceptConsumerAdding(fault topicd.Fault) (remove func()) {
+	return l.server.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+		request, _ := p.Message.(*Ydb_Topic.AlterTopicRequest)
+		if slices.ContainsFunc(request.GetAddConsumers(), ydb.AddedByGateway) {
+			return fault
+		}
+		return topicd.Fault{}
+	})
+}
+
+// A failed CreateQueue leaves its queue in the catalog, and any later request or scan continues the creation.
+func TestUnfinishedQueueLeavesTheConsumerThatAReaderHasAdded(t *testing.T) {
+	t.Parallel()
+	request := func(action, phrase string) func(library) {
+		return func(l library) { l.WantError(action, object{"QueueUrl": claimedLedger}, http.StatusBadRequest, phrase) }
+	}
+	for name, resume := range map[string]func(library){
+		"scan":           func(library) { testcheck.Sleep(5 * time.Minute) },
+		"ReceiveMessage": request("ReceiveMessage", "QueueDoesNotExist"),
+		"DeleteQueue":    request("DeleteQueue", "QueueDoesNotExist"),
+		"CreateQueue": func(l library) {
+			l.WantError("CreateQueue", createLedgerQueue(), http.StatusBadRequest, "belongs to a topicclient reader")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+				restore := l.interceptConsumerAdding(topicd.Fault{Status: Ydb.StatusIds_UNAVAILABLE})
+				l.WantError("CreateQueue", createLedgerQueue(), http.StatusServiceUnavailable, "")
+				l.sendInOrder("read")
+				l.wantLedger(t, topicclient.ReaderOptions{AddConsumer: true}, "read")
+				l.sendInOrder("left")
+				restore()
+
+				resume(l)
+				l.wantLedger(t, topicclient.ReaderOptions{}, "left")
+				l.WantError("ReceiveMessage", object{"QueueUrl": claimedLedger}, http.StatusBadRequest, "sqsgate readers")
+			})
+		})
+	}
+}
+
+func TestCreateQueueLeavesTheConsumerThatAReaderAddsFirst(t *testing.T) {
+	t.Parallel()
+	runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+		l.sendInOrder("event")
+		l.interceptConsumerAdding(topicd.Fault{Delay: 2 * time.Second})
+		var creating sync.WaitGroup
+		defer creating.Wait()
+		creating.Go(func() {
+			l.WantError("CreateQueue", createLedgerQueue(), http.StatusBadRequest, "belongs to a topicclient reader")
+		})
+
+		testcheck.Elapse(time.Second)
+		l.wantLedger(t, topicclient.ReaderOptions{AddConsumer: true}, "event")
+		l.sendInOrder("later")
+		l.wantLedger(t, topicclient.ReaderOptions{}, "later")
+	})
+}
+
+func (l library) failTopicDrops() (restore func()) {
+	return l.server.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+		if p.Method == "DropTopic" {
+			f.Status = Ydb.StatusIds_UNAVAILABLE
+		}
+		return f
+	})
+}
+
+// A DeleteQueue that cannot remove the journal succeeds, and a scan repeats the whole deletion.
+func TestUnfinishedDeletionLeavesTheConsumerThatAReaderHasAdded(t *testing.T) {
+	t.Parallel()
+	runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+		l.Call("CreateQueue", createLedgerQueue())
+		restore := l.failTopicDrops()
+		l.Call("DeleteQueue", object{"QueueUrl": claimedLedger})
+		l.sendInOrder("read")
+		l.wantLedger(t, topicclient.ReaderOptions{AddConsumer: true}, "read")
+		l.sendInOrder("left")
+		restore()
+
+		testcheck.Sleep(5 * time.Minute)
+		l.wantLedger(t, topicclient.ReaderOptions{}, "left")
+		l.WantError("CreateQueue", createLedgerQueue(), http.StatusBadRequest, "belongs to a topicclient reader")
+	})
+}
+
+// Before it drops a topic, a gateway gives the last consumer a random read_from. Over half of those times are also the
+// marks of an earlier release's readers.
+func TestUnfinishedDeletionTakesItsOwnConsumerForNoReaders(t *testing.T) {
+	t.Parallel()
+	for range 5 {
+		opts := teststack.Options{Profile: topicd.ProfileNewest, Log: new(testcheck.Log)}
+		runLibrary(t, opts, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+			l.addLedgerInYDB()
+			l.Call("CreateQueue", createLedgerQueue())
+			l.sendInOrder("event")
+			l.WantDrained(claimedLedger, "event")
+			l.Call("DeleteQueue", object{"QueueUrl": libraryQueue})
+
+			restore := l.failTopicDrops()
+			l.Call("DeleteQueue", object{"QueueUrl": claimedLedger})
+			restore()
+			testcheck.Sleep(5 * time.Minute)
+			if _, err := l.db.Topic().Describe(t.Context(), libraryTopic); !sdk.IsOperationErrorSchemeError(err) {
+				t.Errorf("DescribeTopic has returned %v, want a missing topic", err)
+			}
+		})
+	}
 }
 
 func TestStartTimeHidesMessagesAlthoughTheMarkReplacesIt(t *testing.T) {
