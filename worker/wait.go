@@ -179,7 +179,8 @@ func (w *Worker) resumeLocked(onlyOne bool) {
 	s, limit := &w.waits, w.batchLimit()
 	now := time.Now()
 	room := max(w.opts.Concurrency/2, 1) * limit.messages
-	if !s.undoes && !w.shape.pools { // Each paused head keeps a handler idle anyway.
+	// Without undo, each paused head keeps a handler idle anyway. But if the server has only just rejected one, there can be more heads.
+	if !s.undoes && !w.shape.pools && len(s.paused)+len(s.resumed) <= w.opts.Concurrency {
 		room = w.opts.Concurrency
 	}
 	for _, d := range s.resumed {

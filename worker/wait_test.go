@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"sqsgate/internal/testing/testcheck"
@@ -384,6 +385,56 @@ func TestWithoutUndoLongJobsResumeInAllHandlers(t *testing.T) {
 		testcheck.Sleep(30 * time.Second)
 
 		s.expect(url, "0", "0")
+	})
+}
+
+// rejectingUndos is a server that has stopped undoing receives once rejects is set, as when an older gateway takes a queue over.
+type rejectingUndos struct {
+	*sqs.Client
+	rejects *atomic.Bool
+}
+
+func (c rejectingUndos) ChangeMessageVisibilityBatch(
+	ctx context.Context, in *sqs.ChangeMessageVisibilityBatchInput, opts ...func(*sqs.Options),
+) (*sqs.ChangeMessageVisibilityBatchOutput, error) {
+	if c.rejects.Load() {
+		return withoutUndo{c.Client}.ChangeMessageVisibilityBatch(ctx, in, opts...)
+	}
+	return c.Client.ChangeMessageVisibilityBatch(ctx, in, opts...)
+}
+
+func TestRejectedUndoLeavesHandlersToNewMessages(t *testing.T) {
+	bubble(t, func(t *testing.T, s *stack) {
+		url := s.create("q", nil)
+		s.sendJobs(url, 20)
+		var rejects atomic.Bool
+		var hanging, most atomic.Int64
+		o := worker.Options{Client: rejectingUndos{s.client, &rejects}, QueueURL: url, Concurrency: 4}
+		o.Handler = func(_ context.Context, m worker.Message) worker.Outcome {
+			if m.Body == "healthy" {
+				return worker.Ack()
+			}
+			if rejects.Load() {
+				most.Store(max(most.Load(), hanging.Add(1)))
+				testcheck.Sleep(5 * time.Second)
+				hanging.Add(-1)
+			}
+			return worker.Wait(errDown)
+		}
+		s.run(o)
+		trickle := func(messages int) {
+			for range messages {
+				s.sendTo(url, "healthy")
+				testcheck.Sleep(2 * time.Second)
+			}
+		}
+		trickle(145)
+		rejects.Store(true)
+		trickle(30)
+
+		if got := most.Load(); got != 2 {
+			t.Errorf("the retries have taken %d of 4 handlers, want half", got)
+		}
 	})
 }
 
