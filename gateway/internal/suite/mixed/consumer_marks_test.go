@@ -204,6 +204,66 @@ func TestUnfinishedDeletionLeavesTheConsumerThatAReaderHasAdded(t *testing.T) {
 	})
 }
 
+// An application that replaces its queue with a reader tries to open that reader until the consumer's name is free.
+func TestDeleteQueueLeavesTheConsumerOfAWaitingReader(t *testing.T) {
+	t.Parallel()
+	for _, topic := range []string{libraryQueue, "app.fifo"} {
+		for phase := range 10 {
+			runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+				l.CreateYDBTopic("/local/app.fifo", 1)
+				url := l.CreateQueue(topic+"@ledger", object{"FifoQueue": "true"})
+				l.server.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+					request, _ := p.Message.(*Ydb_Topic.AlterTopicRequest)
+					_, isResponse := p.Message.(*Ydb_Topic.AlterTopicResponse)
+					if isResponse || len(request.GetDropConsumers()) > 0 {
+						f.Delay = 200 * time.Millisecond
+					}
+					return f
+				})
+
+				var deleting sync.WaitGroup
+				deleting.Go(func() { l.Call("DeleteQueue", object{"QueueUrl": url}) })
+				testcheck.Sleep(time.Duration(phase) * 70 * time.Millisecond)
+				l.addReaderOnceFree(t, topic)
+				deleting.Wait()
+
+				testcheck.Sleep(5 * time.Minute)
+				if consumer := ydb.ConsumerOf(l.DescribeYDBTopic("/local/"+topic), "ledger"); !ydb.AddedByReader(consumer) {
+					t.Errorf("in phase %d, the topic %s has the consumer %v, want the reader's", phase, topic, consumer)
+				}
+			})
+		}
+	}
+}
+
+// addReaderOnceFree adds the consumer "ledger" as soon as the topic lacks it. Unlike a running reader, it does so only once.
+func (l library) addReaderOnceFree(t *testing.T, topic string) {
+	t.Helper()
+	path := "/local/" + topic
+	for range 100 {
+		if ydb.ConsumerOf(l.DescribeYDBTopic(path), "ledger") == nil {
+			l.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: path, AddConsumers: []*Ydb_Topic.Consumer{{Name: "ledger", Attributes: ydb.ReaderMark()}}})
+			return
+		}
+		testcheck.Sleep(50 * time.Millisecond)
+	}
+	t.Error("the queue's consumer was not dropped")
+}
+
+func TestDeleteQueueLeavesAReadersConsumerThatHasReplacedItsOwn(t *testing.T) {
+	t.Parallel()
+	runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+		l.Call("CreateQueue", createLedgerQueue())
+		l.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: libraryTopic, DropConsumers: []string{"ledger"}})
+		l.sendInOrder("read")
+		l.wantLedger(t, topicclient.ReaderOptions{AddConsumer: true}, "read")
+		l.sendInOrder("left")
+
+		l.Call("DeleteQueue", object{"QueueUrl": claimedLedger})
+		l.wantLedger(t, topicclient.ReaderOptions{}, "left")
+	})
+}
+
 // Before it drops a topic, a gateway gives the last consumer a random read_from. Over half of those times are also the
 // marks of an earlier release's readers.
 func TestUnfinishedDeletionTakesItsOwnConsumerForNoReaders(t *testing.T) {
