@@ -159,6 +159,21 @@ func TestUnfinishedQueueLeavesTheConsumerThatAReaderHasAdded(t *testing.T) {
 	}
 }
 
+// A rollback treats a gateway's topic that has never had a message differently.
+func TestUnfinishedQueueLeavesAReadersConsumerOnAnUnusedTopic(t *testing.T) {
+	t.Parallel()
+	runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+		restore := l.interceptConsumerAdding(topicd.Fault{Status: Ydb.StatusIds_UNAVAILABLE})
+		l.WantError("CreateQueue", createLedgerQueue(), http.StatusServiceUnavailable, "")
+		l.wantLedger(t, topicclient.ReaderOptions{AddConsumer: true})
+		restore()
+
+		testcheck.Sleep(5 * time.Minute)
+		l.sendInOrder("event")
+		l.wantLedger(t, topicclient.ReaderOptions{}, "event")
+	})
+}
+
 func TestCreateQueueLeavesTheConsumerThatAReaderAddsFirst(t *testing.T) {
 	t.Parallel()
 	runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
