@@ -54,9 +54,10 @@ type waits struct {
 	quiet     int       // rounds that have begun since the last outcome other than Wait
 	failures  int       // messages that have begun to wait since then
 
-	undoes  bool      // the server has accepted the last undo
-	refused time.Time // when it last rejected one
-	burst   int       // messages given back since the last success, or receive in a round
+	undoes    bool      // the server has accepted the last undo
+	hasUndone bool      // it has accepted any, so the Worker may hold many more paused heads than it has handlers
+	refused   time.Time // when it last rejected one
+	burst     int       // messages given back since the last success, or receive in a round
 }
 
 // isDown reports whether the Worker receives only one message in each round.
@@ -179,8 +180,7 @@ func (w *Worker) resumeLocked(onlyOne bool) {
 	s, limit := &w.waits, w.batchLimit()
 	now := time.Now()
 	room := max(w.opts.Concurrency/2, 1) * limit.messages
-	// Without undo, each paused head keeps a handler idle anyway. But if the server has only just rejected one, there can be more heads.
-	if !s.undoes && !w.shape.pools && len(s.paused)+len(s.resumed) <= w.opts.Concurrency {
+	if !s.hasUndone && !w.shape.pools { // Each paused head keeps a handler idle anyway.
 		room = w.opts.Concurrency
 	}
 	for _, d := range s.resumed {
@@ -262,6 +262,7 @@ func (w *Worker) giveBack(ctx context.Context, d *delivery) bool {
 		w.mu.Unlock()
 		return false
 	}
+	w.waits.hasUndone = w.waits.hasUndone || err == nil
 	w.waits.burst++
 	w.waits.failures = failuresOfAnOutage // Its own long polls would win the messages back.
 	followers := w.loseLocked(ctx, d)

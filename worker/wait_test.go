@@ -369,9 +369,9 @@ func TestRetriedMessagesDoNotProlongAnOutage(t *testing.T) {
 func TestWithoutUndoLongJobsResumeInAllHandlers(t *testing.T) {
 	bubble(t, func(_ *testing.T, s *stack) {
 		url := s.create("q", nil)
-		s.sendJobs(url, 4)
+		s.sendJobs(url, 8)
 		db := new(database)
-		o := worker.Options{Client: withoutUndo{s.client}, QueueURL: url, Concurrency: 4}
+		o := worker.Options{Client: withoutUndo{s.client}, QueueURL: url, Concurrency: 4, Prefetch: 4}
 		o.Handler = func(context.Context, worker.Message) worker.Outcome {
 			if !db.up.Load() {
 				return worker.Wait(errDown)
@@ -382,7 +382,7 @@ func TestWithoutUndoLongJobsResumeInAllHandlers(t *testing.T) {
 		s.run(o)
 		testcheck.Sleep(3 * time.Second)
 		db.up.Store(true)
-		testcheck.Sleep(30 * time.Second)
+		testcheck.Sleep(50 * time.Second)
 
 		s.expect(url, "0", "0")
 	})
