@@ -96,21 +96,12 @@ func TestCreateQueueLeavesTheConsumerThatAReaderAddsFirst(t *testing.T) {
 	})
 }
 
-func (l library) failCalls(method string) (restore func()) {
-	return l.server.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
-		if p.Method == method {
-			f.Status = Ydb.StatusIds_UNAVAILABLE
-		}
-		return f
-	})
-}
-
 // A DeleteQueue that cannot remove the journal succeeds, and a scan repeats the whole deletion.
 func TestUnfinishedDeletionLeavesTheConsumerThatAReaderHasAdded(t *testing.T) {
 	t.Parallel()
 	runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
 		l.Call("CreateQueue", createLedgerQueue())
-		restore := l.failCalls("DropTopic")
+		restore := l.server.Control.Intercept(teststack.FailCalls("DropTopic", ""))
 		l.Call("DeleteQueue", object{"QueueUrl": claimedLedger})
 		l.sendInOrder("read")
 		l.wantLedger(t, topicclient.ReaderOptions{AddConsumer: true}, "read")
@@ -189,7 +180,7 @@ func TestDeleteQueueDropsADefaultConsumerThatAReaderHasAdded(t *testing.T) {
 	runLibrary(t, opts, topicclient.Zstd, object{}, func(_ *testing.T, l library) {
 		l.CreateYDBTopic("/local/q", 1)
 		l.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", AddConsumers: []*Ydb_Topic.Consumer{{Name: "main", Attributes: ydb.ReaderMark()}}})
-		restore := l.failCalls("AlterTopic") // The consumer keeps the reader's mark.
+		restore := l.server.Control.Intercept(teststack.FailCalls("AlterTopic", "")) // The consumer keeps the reader's mark.
 		l.Send("q", "old")
 		restore()
 
@@ -203,7 +194,7 @@ func TestResumedDeletionTrustsNoDescriptionThatLacksItsConsumer(t *testing.T) {
 	opts := teststack.Options{Profile: topicd.ProfileMain, Log: new(testcheck.Log)}
 	runLibrary(t, opts, topicclient.Zstd, object{}, func(t *testing.T, l library) {
 		l.Call("CreateQueue", createLedgerQueue())
-		restore := l.failCalls("AlterTopic")
+		restore := l.server.Control.Intercept(teststack.FailCalls("AlterTopic", ""))
 		l.Call("DeleteQueue", object{"QueueUrl": claimedLedger})
 		restore()
 
@@ -228,7 +219,7 @@ func TestUnfinishedDeletionTakesItsOwnConsumerForNoReaders(t *testing.T) {
 			l.WantDrained(claimedLedger, "event")
 			l.Call("DeleteQueue", object{"QueueUrl": libraryQueue})
 
-			restore := l.failCalls("DropTopic")
+			restore := l.server.Control.Intercept(teststack.FailCalls("DropTopic", ""))
 			l.Call("DeleteQueue", object{"QueueUrl": claimedLedger})
 			restore()
 			testcheck.Sleep(5 * time.Minute)
