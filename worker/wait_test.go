@@ -367,25 +367,28 @@ func TestRetriedMessagesDoNotProlongAnOutage(t *testing.T) {
 
 // The waiting messages keep the other handlers idle there.
 func TestWithoutUndoLongJobsResumeInAllHandlers(t *testing.T) {
-	bubble(t, func(_ *testing.T, s *stack) {
-		url := s.create("q", nil)
-		s.sendJobs(url, 8)
-		db := new(database)
-		o := worker.Options{Client: withoutUndo{s.client}, QueueURL: url, Concurrency: 4, Prefetch: 4}
-		o.Handler = func(context.Context, worker.Message) worker.Outcome {
-			if !db.up.Load() {
-				return worker.Wait(errDown)
+	t.Parallel()
+	for prefetch, limit := range map[int]time.Duration{0: 30 * time.Second, 4: 50 * time.Second} {
+		bubbleCase(t, fmt.Sprint("prefetch=", prefetch), func(_ *testing.T, s *stack) {
+			url := s.create("q", nil)
+			s.sendJobs(url, 4+prefetch)
+			db := new(database)
+			o := worker.Options{Client: withoutUndo{s.client}, QueueURL: url, Concurrency: 4, Prefetch: prefetch}
+			o.Handler = func(context.Context, worker.Message) worker.Outcome {
+				if !db.up.Load() {
+					return worker.Wait(errDown)
+				}
+				testcheck.Sleep(20 * time.Second)
+				return worker.Ack()
 			}
-			testcheck.Sleep(20 * time.Second)
-			return worker.Ack()
-		}
-		s.run(o)
-		testcheck.Sleep(3 * time.Second)
-		db.up.Store(true)
-		testcheck.Sleep(50 * time.Second)
+			s.run(o)
+			testcheck.Sleep(3 * time.Second)
+			db.up.Store(true)
+			testcheck.Sleep(limit)
 
-		s.expect(url, "0", "0")
-	})
+			s.expect(url, "0", "0")
+		})
+	}
 }
 
 // rejectingUndos is a server that has stopped undoing receives once rejects is set, as when an older gateway takes a queue over.
