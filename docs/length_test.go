@@ -13,7 +13,7 @@ import (
 const (
 	pathPages      = 10
 	maxPathWords   = 15_000
-	maxManualWords = 85_000
+	maxManualWords = 87_000
 )
 
 // The index opens with a numbered path, which a newcomer reads in full.

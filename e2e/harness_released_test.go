@@ -14,7 +14,7 @@ import (
 )
 
 // latestRelease is the commit of the release whose gateways this version must replace one at a time.
-const latestRelease = "77c1246a"
+const latestRelease = "024295b9"
 
 // releasedBinary returns the sqsgate of a released commit. Unless bin/sqsgate-COMMIT exists, it is built from the git history once, and kept
 // in the user's cache for all checkouts. Call it before t.Parallel, so that the build slows no other test.

@@ -81,6 +81,7 @@ var releases = []struct {
 	{commit: "69d86edf", level: 8, validHandles: true},
 	{commit: "78024eae", level: 8, validHandles: true},
 	{commit: "77c1246a", level: 8, validHandles: true},
+	{commit: "024295b9", level: 8, validHandles: true},
 }
 
 // TestReleasedData serves a data directory that a released binary wrote. Virtual time starts when it

@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 apidiff=$(realpath "$1")
-release=77c1246a
+release=024295b9
 module=$(go list -m)
 
 # The manual shows these names of package codec, or needs them to call those that it shows. The others are the server's.
@@ -42,7 +42,7 @@ compare() {
 
 compare publisher '^- '
 compare worker '^- '
-compare topicclient '^- ' '^- (ReaderOptions\.Added|Consumer\.Added|Received\.MaySkip): removed$|^- Positions\.(Load|Store): changed from '
+compare topicclient '^- '
 compare topicclient/pgsink '^- '
 compare codec "^- [(*]*($shown)[).:]"
 exit $status

@@ -10,7 +10,7 @@ import (
 )
 
 // development is the version of a commit without a tag. deploy/deploy.mk and the Helm chart repeat it.
-const development = "0.23.0-dev"
+const development = "0.24.0-dev"
 
 // Line returns the program's name, version, commit, Go version and platform.
 func Line(program string) string {
