@@ -140,7 +140,7 @@ func (b bounds) overall(runs, misses []*report.Run, conclusions ...string) {
 	result.Missed = slices.Compact(result.Missed)
 
 	for _, r := range runs {
-		if r.Cut != "" || cli.Verdict(r) != nil {
+		if r.Cut != "" || r.InterruptedAfter || cli.Verdict(r) != nil {
 			result.Passed = false
 		}
 	}

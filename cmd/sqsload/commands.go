@@ -51,7 +51,7 @@ func createCommand(r *report.Run, endpoints, caFile string) string {
 // program is the name under which sqsload was started.
 func (c *scaleCommand) checkCommand(program string, line *kong.Context, r *report.Run) string {
 	notRepeated := []string{
-		"target", "partitions", "duration", "messages", "p99", "fail-on-miss", "report", "html",
+		"target", "partitions", "duration", "messages", "p99", "fail-on-miss", "report", "html", "work-per-message",
 		"ydb-password", "ydb-token", // Secrets must not get into the output or the report.
 	}
 

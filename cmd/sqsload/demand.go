@@ -3,6 +3,10 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
 
 	"sqsgate/cmd/sqsload/internal/groups"
 	"sqsgate/cmd/sqsload/internal/payload"
@@ -32,8 +36,11 @@ type demand struct {
 	byBytes  bool    // that limit is the write speed
 	splitAt  float64 // this load's messages per second at which a partition splits; 0 if unknown
 
-	storage string // sentences on the stored size of a message, or ""
-	lagging string // the verdict on a group that its receivers cannot keep up with, or ""
+	storage string // sentences on the stored size of a message and of the load, or ""
+
+	workers *workers // nil if no complete run has deleted a message
+	lagging string   // the verdict on a group that its receivers cannot keep up with, or ""
+	mayLag  bool     // The group would fall behind with the measured calls, but those were slower than usual.
 }
 
 // newDemand describes the load that the runs have in common. There is at least one run. untested has more partition
@@ -53,9 +60,11 @@ func newDemand(runs []*report.Run, untested ...int) *demand {
 
 	spread := groups.Spread{Queues: max(r.Queues, 1), Groups: r.Groups, Skew: r.Skew}
 	d.shares = spread.BusiestPartitions(append(counts, d.others...))
-	d.group = fastest.BusiestGroup
-	if d.group == nil && r.Groups > 0 && d.rate > 0 { // The reports of earlier releases lack it.
-		d.group = groups.NewBusiest(spread.BusiestGroup(1, 1), d.rate, r.MeanBody())
+	switch stored := fastest.BusiestGroup; {
+	case stored != nil: // The reports of earlier releases count only the bytes of the bodies.
+		d.group = &groups.Busiest{Share: stored.Share, Messages: stored.Messages, Bytes: stored.Messages * fastest.StoredBytes()}
+	case r.Groups > 0 && d.rate > 0: // Still earlier ones lack the group.
+		d.group = groups.NewBusiest(spread.BusiestGroup(1, 1), d.rate, fastest.StoredBytes())
 	}
 
 	d.capacity = float64(r.WriteSpeed) / fastest.StoredBytes()
@@ -71,9 +80,24 @@ func newDemand(runs []*report.Run, untested ...int) *demand {
 		d.limit = fmt.Sprintf("message rate of about %.0f messages/s", r.MessageRate)
 	}
 
-	d.storage = fastest.Storage()
-	d.lagging = d.laggingGroup(d.within(runs, 1))
+	d.storage = strings.Join(sentences(fastest.Storage(), retainedStorage(fastest)), " ")
+	d.workers = newWorkers(runs)
+	if len(d.within(runs, 1)) > 0 {
+		d.judgeGroup()
+	}
 	return d
+}
+
+// retainedStorage returns sentences on the storage that the load of a run takes, or "" if that is unknown.
+func retainedStorage(r *report.Run) string {
+	perSecond := offered(r) * r.StoredBytes()
+	if perSecond <= 0 || r.Retention <= 0 {
+		return ""
+	}
+
+	size := func(seconds float64) string { return humanize.IBytes(uint64(perSecond * seconds)) }
+	return fmt.Sprintf("With the queue's YdbTopicRetentionSeconds of %d, the load takes about %s of storage before replication. "+
+		"Each day of retention or of backlog takes %s.", r.Retention, size(float64(r.Retention)), size((24 * time.Hour).Seconds()))
 }
 
 // suggestedCounts returns every count that a gateway allows by default, and a few higher ones.
@@ -145,47 +169,6 @@ func (d *demand) hotGroup() string {
 		return ""
 	}
 	return fmt.Sprintf("One group exceeds a partition, so more partitions cannot help: it needs %.0f%% of the %s.", 100*d.group.Messages/d.capacity, d.limit)
-}
-
-// laggingGroup returns a verdict if receivers cannot keep up with the busiest group in any run. A group with a
-// small share can fall behind without missing a bound.
-func (d *demand) laggingGroup(runs []*report.Run) string {
-	if d.group == nil || d.rate == 0 {
-		return ""
-	}
-
-	// The next receive of a group overlaps with the delete that unblocks it.
-	maxRate := 0.0
-	for _, r := range runs {
-		if ms := r.Calls["delete"].P50MS; ms > 0 {
-			maxRate = max(maxRate, payload.Messages(r.Scenario)/(r.Work+ms/1000))
-		}
-	}
-	if maxRate == 0 || d.group.Messages <= maxRate {
-		return ""
-	}
-	return fmt.Sprintf("The busiest group falls behind, and more partitions cannot help. It has one receiver at a time, "+
-		"and the time to process and delete allows about %.1f of its %.1f messages/s.", maxRate, d.group.Messages)
-}
-
-// singleDeletes returns sentences on the rate at which a worker can drain one group if it confirms each message's delete
-// before it handles the next. It returns "" if the runs have no groups or no deletes.
-func (d *demand) singleDeletes(runs []*report.Run) string {
-	maxRate := 0.0
-	for _, r := range runs {
-		if ms := r.Calls["delete"].P50MS; ms > 0 {
-			maxRate = max(maxRate, 1/(r.Work/payload.Messages(r.Scenario)+ms/1000))
-		}
-	}
-	if d.group == nil || maxRate == 0 {
-		return ""
-	}
-
-	text := fmt.Sprintf("With one delete per message, a worker finishes at most about %.1f messages/s of one group.", maxRate)
-	if d.group.Messages > maxRate && d.lagging == "" {
-		text += " The busiest group gets more, so its worker must delete in batches."
-	}
-	return text
 }
 
 // advice says what to do about a load that fits into no tested count.

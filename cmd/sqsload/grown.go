@@ -13,6 +13,9 @@ func grownAdvice(r *report.Run, held *course.Hold, endpoints string) []string {
 	if held == nil || held.Final <= held.Initial || offered(r) == 0 {
 		return nil
 	}
+	if r.Cut != "" {
+		return nil // The queue might have grown further.
+	}
 	if r.Instance != 0 {
 		return nil // Only the merged report has the whole load.
 	}

@@ -36,6 +36,7 @@ func TestVerdictNamesACountThatCarriesTheLoad(t *testing.T) {
 		"still splitting": {counts: []int{2, 3, 4, 5, 6, 7, 8, 9}, want: "still splitting"},
 		"no growth":       {counts: []int{1}, settled: 1},
 		"one of several":  {counts: []int{4}, settled: 4, change: func(r *report.Run) { r.Instance = 1 }},
+		"aborted":         {counts: []int{4}, settled: 4, change: interrupt},
 		"shards":          {counts: []int{6}, settled: 6, change: func(r *report.Run) { r.Shards = 4 }, want: "YdbMinActivePartitions=8,"},
 		"write speed is not enforced": {
 			counts: []int{2}, settled: 2, change: func(r *report.Run) { r.WriteSpeed = 500_000 },

@@ -54,11 +54,14 @@ A count meets the bounds if it achieves 95% of --target or --rate within --p99, 
 
 With --target, the highest count runs first, and shows what a message costs. Lower counts are skipped if their busiest partition would split, at 80% of the write speed or at the FIFO message rate. A count is recommended only if it would not split, and the p99 from send to receive is also within --p99. To measure the message rate, one more queue gets small messages at up to ten times the target, for 8 to 30 seconds.
 
+The advice includes the storage at the queue's topic retention and, with --work-per-message, the number of workers. The test concludes nothing if it is interrupted, or if a count that could be the answer falls short while sqsload or its machine lacks CPU time.
+
 ` + scenarioHelp + `Examples:
 
 	sqsload scale --endpoint http://127.0.0.1:9324 --partitions 1,4
 	sqsload scale --endpoint http://127.0.0.1:9324 --fifo --target 1500
-	sqsload scale --endpoint 127.0.0.1:9324 --fifo --skew 0.8 --target 1500
+	sqsload scale --endpoint 127.0.0.1:9324 --fifo --skew 0.8 --target 1500 \
+	  --scenario cycle-batch --work-per-message 2ms
 	sqsload scale --endpoint 127.0.0.1:9324 --topic grpc://127.0.0.1:2136/local \
 	  --scenario cycle-batch --target 3000 --message-file events.jsonl \
 	  --topic-share 100% --topic-codecs zstd`

@@ -105,6 +105,8 @@ func measureMessageRate(ctx context.Context, o load.Options) (float64, error) {
 		return 0, err
 	case r.TotalErrors() > throttledSends(r.Errors):
 		return 0, errors.New("sends failed or got no response")
+	case rate > 0 && limitedByCPU(r):
+		return 0, errors.New(r.Starvation())
 	case steady:
 		return math.Round(rate), nil
 	case o.Messages > 0 && float64(o.Messages) < offered(r)*o.Duration.Seconds():
@@ -112,3 +114,6 @@ func measureMessageRate(ctx context.Context, o load.Options) (float64, error) {
 	}
 	return 0, errors.New("the server's responses were too irregular")
 }
+
+// limitedByCPU reports whether a probe may have measured the machine instead of a limit of the server.
+func limitedByCPU(probe *report.Run) bool { return probe.Throttled() == 0 && probe.Starvation() != "" }

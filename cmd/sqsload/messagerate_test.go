@@ -57,7 +57,7 @@ func limitedEndpoint(code string) sqs.Endpoint {
 
 func TestMessageRateAppliesToEveryCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &scaleCommand{Target: 120, P99: time.Second, Partitions: []int{1, 2, 4}}
+		c := &scaleCommand{Target: 120, P99: time.Second, Partitions: []int{1, 2, 4}, MessageWork: 2 * time.Second}
 		c.Quiet = true
 		o := load.Options{Endpoint: limitedEndpoint("RequestThrottled"), Scenario: load.SendBatch, FIFO: true, BodyBytes: 200, Rate: 12, Duration: time.Second}
 
@@ -67,6 +67,9 @@ func TestMessageRateAppliesToEveryCount(t *testing.T) {
 		}
 		if runs[0].MessageRate != 100 || runs[1].MessageRate != 100 || !slices.Equal(runs[0].Skipped, []int{1}) {
 			t.Errorf("the rates are %g and %g, and %v is skipped", runs[0].MessageRate, runs[1].MessageRate, runs[0].Skipped)
+		}
+		if runs[0].MessageWork != 2 || runs[1].MessageWork != 2 {
+			t.Errorf("the work is %g s and %g s", runs[0].MessageWork, runs[1].MessageWork)
 		}
 	})
 }

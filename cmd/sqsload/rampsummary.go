@@ -67,6 +67,9 @@ func (c *rampCommand) conclusion(one ramp) string {
 		return text + " The ramp ran out of steps before it found a limit; raise --steps."
 	case c.bounds().paused(last):
 		return fmt.Sprintf("%s The result is uncertain, because each attempt at %s had a pause or a short spike of latency.", text, stepRate(last, last.Rate))
+	case last.Starvation() != "":
+		return fmt.Sprintf("%s The step at %s missed its bounds (%s), but that need not be the queue's limit, because %s.",
+			text, stepRate(last, last.Rate), missed, last.Starvation())
 	default:
 		return fmt.Sprintf("%s The step at %s missed its bounds: %s.", text, stepRate(last, last.Rate), missed)
 	}

@@ -53,7 +53,7 @@ type loadFlags struct {
 	Visibility time.Duration `group:"queue" default:"30s" help:"Visibility timeout of the queue."`
 
 	Fail float64       `group:"receivers" default:"0" help:"Fraction of received messages to leave undeleted, such as 0.01. This simulates a failing consumer."`
-	Work time.Duration `group:"receivers" default:"0s" help:"Simulated processing time between receive and delete. The visibility timeout is extended whenever half of it has passed."`
+	Work time.Duration `group:"receivers" default:"0s" help:"Simulated processing time for each receive, however many messages it returns. The visibility timeout is extended whenever half of it has passed."`
 	Wait time.Duration `group:"receivers" default:"1s" help:"Long-poll wait time, in whole seconds up to 20s; 0s means short polling."`
 
 	PID    int    `group:"output" name:"server-pid" default:"0" help:"Process ID of a local server whose CPU time and memory to report."`

@@ -16,6 +16,9 @@ import (
 	"sqsgate/cmd/sqsload/report"
 )
 
+// maxMessageWork is the longest time for which SQS keeps a message in flight.
+const maxMessageWork = 12 * time.Hour
+
 // scaleCommand compares throughput across fixed partition counts, and finds the smallest that sustains a target.
 type scaleCommand struct {
 	endpointFlag
@@ -24,9 +27,10 @@ type scaleCommand struct {
 	mixedFlags
 	Partitions []int `group:"queue" placeholder:"N" help:"Partition counts to measure, each on a new queue. Default: 1,2,4,8 for each shard, and the lowest count that is calculated to carry --target."`
 
-	Target float64       `group:"sizing" default:"0" help:"Messages per second that the queue must sustain. The result is the smallest tested partition count that does."`
-	P99    time.Duration `group:"sizing" name:"p99" default:"200ms" help:"With --target or --fail-on-miss, the maximum p99 latency of an operation, measured from its scheduled time."`
-	HTML   string        `group:"output" name:"html" type:"path" placeholder:"FILE" help:"Write a self-contained HTML report with charts to this file."`
+	Target      float64       `group:"sizing" default:"0" help:"Messages per second that the queue must sustain. The result is the smallest tested partition count that does."`
+	P99         time.Duration `group:"sizing" name:"p99" default:"200ms" help:"With --target or --fail-on-miss, the maximum p99 latency of an operation, measured from its scheduled time."`
+	MessageWork time.Duration `group:"sizing" name:"work-per-message" default:"0s" help:"Time that your worker takes to process one message. The advice then says how many workers the load needs, and whether the busiest group keeps up. It is not simulated, so --p99 excludes it."`
+	HTML        string        `group:"output" name:"html" type:"path" placeholder:"FILE" help:"Write a self-contained HTML report with charts to this file."`
 	gateFlag
 }
 
@@ -77,6 +81,22 @@ func (c *scaleCommand) check(rate float64) error {
 	case slices.Min(c.counts()) < 1:
 		return fmt.Errorf("--partitions: want at least 1, not %d", slices.Min(c.counts()))
 	}
+	return c.checkMessageWork(rate)
+}
+
+func (c *scaleCommand) checkMessageWork(rate float64) error {
+	switch {
+	case c.MessageWork == 0:
+		return nil
+	case c.MessageWork < 0 || c.MessageWork > maxMessageWork:
+		return fmt.Errorf("--work-per-message: want 0 to 12h, not %s", c.MessageWork)
+	case c.Work != 0:
+		return errors.New("give either --work-per-message, or --work, which is simulated for each receive")
+	case rate == 0:
+		return errors.New("--work-per-message: give the load with --target")
+	case slices.Contains([]load.Scenario{load.Send, load.SendBatch, load.Drain, load.Backlog}, c.Scenario):
+		return fmt.Errorf("--work-per-message: scenario %s has no steady receives; use cycle or cycle-batch", c.Scenario)
+	}
 	return nil
 }
 
@@ -106,12 +126,14 @@ func (c *scaleCommand) measureCounts(ctx context.Context, s *cli.Streams, o load
 			broken = errors.Join(broken, fmt.Errorf("load %s on %d partitions: %w", c.Scenario, o.Partitions, err))
 		}
 		if r == nil {
+			noteInterrupt(ctx, runs)
 			break // The remaining counts would fail too.
 		}
 
 		runs = append(runs, r)
 		broken = errors.Join(broken, cli.Verdict(r))
 		r.MessageRate = runs[0].MessageRate
+		r.MessageWork = c.MessageWork.Seconds()
 		if r.Cut != "" {
 			break
 		}
@@ -120,11 +142,19 @@ func (c *scaleCommand) measureCounts(ctx context.Context, s *cli.Streams, o load
 		}
 
 		if err := c.probe(ctx, s, o, runs); err != nil {
+			noteInterrupt(ctx, runs)
 			return runs, errors.Join(broken, err)
 		}
 		counts = append(counts[:1], c.plan(r, counts[1:])...)
 	}
 	return runs, broken
+}
+
+// noteInterrupt records an interrupt that came between two runs, so that it has aborted none of them.
+func noteInterrupt(ctx context.Context, runs []*report.Run) {
+	if ctx.Err() != nil && len(runs) > 0 {
+		runs[len(runs)-1].InterruptedAfter = true
+	}
 }
 
 // plan returns the counts to test after the first run, and stores the skipped ones in that run.

@@ -101,7 +101,7 @@ func TestScaleCreatesOnlyTheQueuesThatItTests(t *testing.T) {
 		if a := in.Attributes; a != nil {
 			created <- a["YdbMinActivePartitions"] + "x" + a["YdbPartitionWriteSpeedBytes"]
 		}
-		_, _ = io.WriteString(w, `{"QueueUrl":"http://host/0/q","Attributes":{"YdbPartitionWriteSpeedBytes":"50000"}}`) // The client notices.
+		_, _ = io.WriteString(w, `{"QueueUrl":"http://host/0/q","Attributes":{"YdbPartitionWriteSpeedBytes":"50000","YdbTopicRetentionSeconds":"60"}}`) // The client notices.
 	}))
 	defer server.Close()
 
@@ -110,6 +110,10 @@ func TestScaleCreatesOnlyTheQueuesThatItTests(t *testing.T) {
 	var out strings.Builder
 	if status := run(t.Context(), append(strings.Fields(args), "--endpoint="+server.URL, "--report="+file), &out, &out); status != exitOK {
 		t.Fatalf("status %d:\n%s", status, &out)
+	}
+
+	if !strings.Contains(out.String(), "YdbTopicRetentionSeconds of 60, the load takes about 5.7 MiB") {
+		t.Errorf("the storage is missing:\n%s", &out)
 	}
 
 	var queues []string

@@ -31,30 +31,41 @@ const (
 // summarize builds what scale prints and draws, and stores the overall verdict. There is at least one run.
 func (c *scaleCommand) summarize(runs []*report.Run) *page.Scale {
 	d := newDemand(runs)
-	s := &page.Scale{Runs: runs, Table: c.table(runs, d), Target: d.rate, Conclusion: cmp.Or(d.hotGroup(), d.lagging)}
-	s.Findings = sentences(d.group.String(), d.singleDeletes(runs), d.storage)
+	s := &page.Scale{Runs: runs, Table: c.table(runs, d), Target: d.rate, Findings: sentences(d.group.String(), d.storage)}
 	if d.known() {
 		s.Utilization = d.utilization
 	}
 
 	passed := slices.DeleteFunc(slices.Clone(runs), func(r *report.Run) bool { return c.bounds().shortfall(r) != "" })
-	warnings := []string{d.quotaWarning(runs), d.burstWarning(passed), probeWarning(runs), unmeasuredWarning(runs)}
+	punctual := slices.DeleteFunc(slices.Clone(passed), late)
+	var smallest *report.Run
+	if c.Target != 0 {
+		s.P99MS = cli.Milliseconds(c.P99)
+		smallest = cmp.Or(fewestPartitions(d.within(punctual, tightShare)), fewestPartitions(d.within(punctual, 1)))
+	}
 
+	warnings := []string{d.quotaWarning(runs), d.burstWarning(passed), probeWarning(runs), unmeasuredWarning(runs)}
 	lateness := c.lateCounts(runs, d)
-	if c.Target == 0 {
-		warnings = append(warnings, lateness)
-	} else {
-		punctual := slices.DeleteFunc(slices.Clone(passed), late)
-		smallest := cmp.Or(fewestPartitions(d.within(punctual, tightShare)), fewestPartitions(d.within(punctual, 1)))
+	switch why := c.inconclusive(runs, d, smallest); {
+	case why != "":
+		s.Inconclusive = true
+		s.Conclusion = why
+	case c.Target == 0:
+		s.Conclusion = cmp.Or(d.hotGroup(), d.lagging)
+		warnings = append(warnings, lateness, c.comparisonWarning(runs))
+	default:
 		c.conclude(s, d, smallest, len(punctual) > 0)
 		s.Conclusion = strings.Join(sentences(s.Conclusion, lateness), " ")
 		warnings = append(warnings, d.reserveWarning(punctual))
 
-		// Neither a pause nor a busy machine excuses a load that is over a limit.
+		// A pause does not excuse a load that is over a limit.
 		if d.lagging == "" {
-			fitting := d.within(runs, 1)
-			warnings = append(warnings, c.pauseWarning(fitting, smallest), c.noiseWarning(fitting))
+			warnings = append(warnings, c.pauseWarning(d.within(runs, 1), smallest))
 		}
+	}
+	if !s.Inconclusive {
+		s.Findings = append(s.Findings, sentences(d.workerAdvice()...)...)
+		warnings = append(warnings, d.slowedWarning())
 	}
 	s.Warning = strings.Join(sentences(warnings...), "\n")
 
@@ -65,6 +76,9 @@ func (c *scaleCommand) summarize(runs []*report.Run) *page.Scale {
 	}
 
 	reasons := append([]string{s.Conclusion, s.Warning}, s.Findings...)
+	if s.Inconclusive && c.Target != 0 {
+		reasons = append(reasons, fmt.Sprintf("The target was %s.", c.goal()))
+	}
 	for _, r := range runs {
 		reasons = append(reasons, fmt.Sprintf("%s%d: %s.", countReason, r.Partitions, c.result(r, d)))
 	}
@@ -87,11 +101,12 @@ func sentences(all ...string) []string {
 	return slices.DeleteFunc(slices.Clone(all), func(s string) bool { return s == "" })
 }
 
+// goal describes --target and --p99.
+func (c *scaleCommand) goal() string { return fmt.Sprintf("%.10g %s %s", c.Target, goalPhrase, c.P99) }
+
 // conclude adds the answer to --target. smallest is nil if no count sustains it, which may be so although a run passed.
 func (c *scaleCommand) conclude(s *page.Scale, d *demand, smallest *report.Run, anyPassed bool) {
-	s.P99MS = cli.Milliseconds(c.P99)
-
-	goal := fmt.Sprintf("%.10g %s %s", c.Target, goalPhrase, c.P99)
+	goal := c.goal()
 	switch {
 	case d.lagging != "":
 		s.Conclusion = fmt.Sprintf("No tested partition count sustains %s. %s", goal, d.lagging)
@@ -99,8 +114,6 @@ func (c *scaleCommand) conclude(s *page.Scale, d *demand, smallest *report.Run, 
 		s.Conclusion = fmt.Sprintf("The smallest tested partition count that sustains %s is %d.", goal, smallest.Partitions)
 		s.Findings = append(s.Findings, d.remarks(smallest)...)
 		s.Commands = c.commands(smallest)
-	case slices.ContainsFunc(s.Runs, func(r *report.Run) bool { return r.Cut != "" }):
-		s.Conclusion = fmt.Sprintf("The test was aborted before it found a partition count that sustains %s.", goal)
 	case anyPassed:
 		s.Conclusion = fmt.Sprintf("No tested partition count sustains %s without a split.", goal)
 	default:
@@ -146,17 +159,7 @@ func (c *scaleCommand) pauseWarning(runs []*report.Run, smallest *report.Run) st
 	return ""
 }
 
-// noiseWarning returns a warning if a run missed only its latency bound, on an overloaded machine.
-func (c *scaleCommand) noiseWarning(runs []*report.Run) string {
-	for _, r := range runs {
-		if m := r.Machine; m.LoadAfter > float64(m.Cores) && c.bounds().firstMissed(r) == "p99" {
-			return fmt.Sprintf("Warning: sqsload's machine had a load average of %.1f on %d cores, which may explain a missed p99.", m.LoadAfter, m.Cores)
-		}
-	}
-	return ""
-}
-
-// roomToGrow returns a maximum of partitions that allows whole rounds of splits, and is not below the default.
+// roomToGrow returns the partition count times a power of two, which allows whole rounds of splits, and is not below the default.
 // It stays within the default limit of a gateway if that leaves any room.
 func roomToGrow(r *report.Run) int {
 	maxPartitions := 2 * r.Partitions
@@ -192,6 +195,8 @@ func queueAttributes(r *report.Run) string {
 func (c *scaleCommand) result(r *report.Run, d *demand) string {
 	shortfall := c.bounds().shortfall(r)
 	switch {
+	case c.starved(r, d):
+		return starvedResult
 	case shortfall != "":
 		return shortfall
 	case nothingCompleted(r):
@@ -200,6 +205,8 @@ func (c *scaleCommand) result(r *report.Run, d *demand) string {
 		return d.overload(r.Partitions)
 	case d.lagging != "":
 		return "group falls behind"
+	case d.mayLag:
+		return starvedResult
 	case late(r):
 		return lateResult
 	case d.strain(r.Partitions) > tightShare:

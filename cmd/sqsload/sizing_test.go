@@ -38,7 +38,7 @@ func TestSizing(t *testing.T) {
 			end: "is 4.\n\nCreate the queue:\naws sqs create-queue --queue-name NAME.fifo --attributes " +
 				"FifoQueue=true,YdbMinActivePartitions=4,YdbMaxActivePartitions=16,YdbPartitionWriteSpeedBytes=1048576 --endpoint-url http://a:1\n",
 		},
-		{runs: []*report.Run{noisy}, end: "may explain a missed p99.\n\nNo tested partition count sustains 3000 messages/s with a p99 of at most 100ms.\n"},
+		{runs: []*report.Run{noisy}, end: "load average of 9.0 on 2 cores. Repeat it with more free cores, or with sqsload on a machine of its own.\n"},
 		{runs: []*report.Run{lossy}, end: "No tested partition count sustains 3000 messages/s with a p99 of at most 100ms.\n"},
 		{runs: []*report.Run{sized(2, 3000, 10)}, end: "Try --partitions 4, where the busiest partition gets 72% of its write speed of 1 MiB/s.\n", warned: true},
 	} {
@@ -83,7 +83,7 @@ func TestAbortedSizingRejectsNoCount(t *testing.T) {
 	r.Cut = "interrupted"
 	c := &scaleCommand{Target: 3000, P99: time.Second}
 
-	const want = "The test was aborted before it found a partition count that sustains 3000 messages/s with a p99 of at most 1s."
+	const want = "The test concludes nothing, because it was aborted: interrupted."
 	if got := c.summarize([]*report.Run{sized(2, 1900, 10), r}).Conclusion; got != want {
 		t.Errorf("the conclusion is %q", got)
 	}

@@ -21,5 +21,5 @@ func (o *Options) busiestGroup(out *report.Run) *groups.Busiest {
 	}
 
 	spread := groups.Spread{Queues: o.Queues, Groups: o.Groups, Skew: o.Skew}
-	return groups.NewBusiest(spread.BusiestGroup(o.Instance, o.Instances), rate, out.MeanBody())
+	return groups.NewBusiest(spread.BusiestGroup(o.Instance, o.Instances), rate, out.StoredBytes())
 }

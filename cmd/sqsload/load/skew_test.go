@@ -29,12 +29,12 @@ func TestSkew(t *testing.T) {
 	})
 }
 
-// The report states what the busiest group really gets. The three groups weigh 6, 3 and 2.
+// The report states what the busiest group really gets. The three groups weigh 6, 3 and 2, and a message is stored as 280 bytes.
 func TestMildSkew(t *testing.T) {
 	server := &fake{fifo: true}
 	r := runOn(t, server, Options{Scenario: CycleBatch, FIFO: true, Groups: 3, Skew: 1, Rate: 5.5, Connections: 1, Seed: 1})
 
-	const want = "The busiest group gets 54.5% of the messages: 30 messages/s and 2.34 KiB/s."
+	const want = "The busiest group gets 54.5% of the messages: 30 messages/s and 8.2 KiB/s."
 	var out strings.Builder
 	if err := r.Text(&out); err != nil || !strings.Contains(out.String(), want) {
 		t.Errorf("%v; want %q:\n%s", err, want, &out)

@@ -74,6 +74,43 @@ func LoadAverage() float64 {
 	return load
 }
 
+// Ticks is the time that all cores of the machine have spent since it started, in clock ticks.
+type Ticks struct{ idle, total int64 }
+
+// MachineTicks returns the zero value if /proc does not exist.
+func MachineTicks() Ticks {
+	stat, err := os.ReadFile("/proc/stat")
+	if err != nil {
+		return Ticks{} // unknown
+	}
+	return parseTicks(string(stat))
+}
+
+func parseTicks(stat string) (t Ticks) {
+	// The later columns, for guests, repeat parts of these.
+	var user, nice, system, idle, ioWait, irq, softIRQ, steal int64
+	_, err := fmt.Sscanf(stat, "cpu %d %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &ioWait, &irq, &softIRQ, &steal)
+	if err != nil {
+		return Ticks{} // unknown
+	}
+
+	t.idle = idle + ioWait
+	t.total = t.idle + user + nice + system + irq + softIRQ + steal
+	return t
+}
+
+// BusySince returns the share of the time since an earlier reading in which the cores were not idle.
+// It returns 0 if that time is too short to tell.
+func (t Ticks) BusySince(earlier Ticks) float64 {
+	const minTicks = int64(time.Second / clockTick)
+
+	total := t.total - earlier.total
+	if total < minTicks {
+		return 0
+	}
+	return 1 - float64(t.idle-earlier.idle)/float64(total)
+}
+
 // OS names system and architecture, with the kernel's release where known.
 func OS() string {
 	name := runtime.GOOS + "/" + runtime.GOARCH

@@ -42,3 +42,19 @@ func TestStartReportsWhyItFailed(t *testing.T) {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
 }
+
+func TestBusyShareOfTheMachine(t *testing.T) {
+	before := parseTicks("cpu  100 100 100 100 100 100 100 100 7 7\ncpu0 1 2 3 4 5 6 7 8 9 10\n")
+	for stat, want := range map[string]float64{
+		"cpu  200 110 120 140 110 105 105 110 99 99\n": 0.75,
+		"cpu  150 100 100 100 100 100 100 100 7 7\n":   0, // too short to tell
+		"cpu  9000 x": 0,
+	} {
+		if got := parseTicks(stat).BusySince(before); got != want {
+			t.Errorf("%q: %g, want %g", stat, got, want)
+		}
+	}
+	if runtime.GOOS == "linux" && MachineTicks().total == 0 {
+		t.Error("the machine has no ticks")
+	}
+}

@@ -40,6 +40,9 @@ func (r *Run) Verdict() Verdict {
 		if v.Missed {
 			v.Details = r.limits()
 		}
+		if cause := r.Machine.starvation(); v.Flawed && cause != "" {
+			v.Details = append(v.Details, fmt.Sprintf("The run lacked CPU time: %s.", cause))
+		}
 		v.Details = append(v.Details, o.text())
 		v.Details = append(v.Details, r.pauses()...)
 		v.Flawed = v.Flawed || o.Failed+o.TimedOut+o.NeverStarted > 0

@@ -31,9 +31,6 @@ func (r *Run) limits() []string {
 	if len(out) == 0 {
 		out = append(out, fmt.Sprintf("No limit is evident. Operations took up to %.0f ms; --warmup and --duration should be longer than that.", r.Operation().MaxMS))
 	}
-	if m := r.Machine; m.LoadAfter > float64(m.Cores) {
-		out = append(out, fmt.Sprintf("sqsload's machine was busy, with a load average of %.1f on %d cores.", m.LoadAfter, m.Cores))
-	}
 	return out
 }
 
@@ -69,8 +66,11 @@ func (r *Run) serverLimits() (out []string) {
 
 // waiting names requests as a limit if they took clearly longer than the fastest of them.
 func waiting(requests string, c Call, fastestMS float64) []string {
-	if fastestMS == 0 || c.MeanMS <= 2*fastestMS+waitMarginMS {
+	if !waited(c.MeanMS, fastestMS) {
 		return nil
 	}
 	return []string{fmt.Sprintf("Limit: waiting %s. The server took %.0f ms on average, and %.1f ms at best.", requests, c.MeanMS, fastestMS)}
 }
+
+// waited reports whether a latency is clearly above that of the fastest request, which is 0 if it is unknown.
+func waited(ms, fastestMS float64) bool { return fastestMS > 0 && ms > 2*fastestMS+waitMarginMS }

@@ -53,3 +53,15 @@ func TestMergedVerdictCountsAcceptedEntries(t *testing.T) {
 		t.Errorf("%+v", v)
 	}
 }
+
+func TestMergedRunIsStarvedIfAnyProcessWas(t *testing.T) {
+	for want, machine := range map[string]Machine{"95% busy": {Busy: 0.95}, "20% of the time": {Stalled: 0.2}} {
+		r, err := Merge([]*Run{{Queue: "a"}, {Queue: "b", Machine: machine}, {Queue: "c"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := r.Starvation(); !strings.HasSuffix(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

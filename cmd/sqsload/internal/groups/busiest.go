@@ -9,13 +9,13 @@ import (
 type Busiest struct {
 	Share    float64 `json:"share"` // of all messages, from 0 to 1
 	Messages float64 `json:"messages_per_second"`
-	Bytes    float64 `json:"bytes_per_second"` // of the bodies
+	Bytes    float64 `json:"bytes_per_second"` // as stored; earlier releases counted only the bodies
 }
 
 // NewBusiest returns a group's part of a load.
-func NewBusiest(share, messagesPerSecond, bodyBytes float64) *Busiest {
+func NewBusiest(share, messagesPerSecond, storedBytes float64) *Busiest {
 	messages := share * messagesPerSecond
-	return &Busiest{Share: share, Messages: messages, Bytes: messages * bodyBytes}
+	return &Busiest{Share: share, Messages: messages, Bytes: messages * storedBytes}
 }
 
 // Join returns the busiest group of concurrent loads that have no group in common. It returns nil

@@ -48,7 +48,10 @@ func loadLine(r *report.Run) string {
 		facts = append(facts, fmt.Sprintf("%d shards", r.Shards))
 	}
 	if r.Work > 0 {
-		facts = append(facts, fmt.Sprintf("%g s of work", r.Work))
+		facts = append(facts, fmt.Sprintf("%g s of work for each receive", r.Work))
+	}
+	if r.MessageWork > 0 {
+		facts = append(facts, fmt.Sprintf("sized for %g s of work for each message", r.MessageWork))
 	}
 
 	facts = append(facts, r.Endpoint, r.Started.UTC().Format("2006-01-02 15:04 UTC"))

@@ -19,6 +19,9 @@ type Scale struct {
 	// Utilization returns the load of the busiest partition as a fraction of its limit. It is nil if that is unknown.
 	Utilization func(partitions int) float64
 
+	// Inconclusive means that the runs allow no conclusion. The field Conclusion then says why.
+	Inconclusive bool
+
 	// These fields are set only for a load with a target.
 	Target     float64 // messages per second
 	P99MS      float64 // the bound
@@ -35,7 +38,10 @@ func (s *Scale) Render() ([]byte, error) {
 	all := &summary{Class: overallClass(s.Runs, s.Warning), Warning: s.Warning, Commands: s.Commands, Table: s.Table, Each: "count", First: s.Runs[0]}
 	all.Findings = s.Findings
 	all.Conclusions = []string{cmp.Or(s.Conclusion, s.highest())}
-	if s.Conclusion != "" && s.Commands == "" {
+	switch {
+	case s.Inconclusive && !anyBroken(s.Runs):
+		all.Class = "open"
+	case s.Conclusion != "" && s.Commands == "":
 		all.Class = "bad"
 	}
 	for _, r := range s.Runs {

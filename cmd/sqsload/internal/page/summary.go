@@ -33,15 +33,18 @@ type part struct {
 
 // overallClass returns the class of the conclusions on at least one run.
 func overallClass(runs []*report.Run, warning string) string {
-	broken := slices.ContainsFunc(runs, func(r *report.Run) bool { return r.Broken() > 0 })
 	overall := runs[len(runs)-1].Overall
 	switch {
-	case broken || (overall != nil && !overall.Passed):
+	case anyBroken(runs) || (overall != nil && !overall.Passed):
 		return "bad"
 	case warning != "":
 		return "open"
 	}
 	return "good"
+}
+
+func anyBroken(runs []*report.Run) bool {
+	return slices.ContainsFunc(runs, func(r *report.Run) bool { return r.Broken() > 0 })
 }
 
 // countLabel names the partition count that a run asked for.
