@@ -27,6 +27,7 @@ const (
 //
 // Found.Next is r.From if groups were left out. complete is false if a limit was reached, in which case those groups may
 // have higher receive counts. Rank ignores r.State, r.Blocking and r.Newest. Otherwise it is like Search.
+// A pause ranks like a receive, and with countOnly it is reported as one.
 func (c *Consumer) Rank(ctx context.Context, spec Spec, r PeekRequest, countOnly bool) (found Found, complete bool, err error) {
 	r.State = 0
 	r.Blocking = true
@@ -166,7 +167,7 @@ func (k *ranking) readTop(ctx context.Context) error {
 	}
 
 	slices.SortFunc(k.found, func(a, b Peeked) int {
-		return cmp.Or(cmp.Compare(b.Receives, a.Receives), comparePositions(a.Position, b.Position))
+		return cmp.Or(cmp.Compare(b.Receives+b.Pauses, a.Receives+a.Pauses), comparePositions(a.Position, b.Position))
 	})
 	return nil
 }

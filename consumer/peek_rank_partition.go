@@ -51,7 +51,7 @@ func (p *rankedPartition) listBlockers(ctx context.Context) error {
 			var offsets []int64
 			offsets, next = m.Candidates(now, from, end, PeekMessages, p.filter)
 			for _, offset := range offsets {
-				listed = append(listed, blocker{Position: Position{id, offset}, receives: m.Receives(offset), in: p})
+				listed = append(listed, blocker{Position: Position{id, offset}, receives: m.Tries(offset), in: p})
 			}
 		})
 		if err != nil {

@@ -16,7 +16,7 @@ import (
 // Limits: 0-43200 s, and not beyond 12 hours after the receive. Errors:
 // ReceiptHandleIsInvalid; InvalidParameterValue for a number out of range and
 // for a message that no longer exists (AWS does not return MessageNotInflight here). Divergence, also in a batch:
-// with a timeout of 0, the prefix "uncounted:" before the receipt handle undoes the receive.
+// the prefix "uncounted:" before the receipt handle undoes the receive, and pauses the message for at most the timeout.
 func (s *Server) changeMessageVisibility(ctx context.Context, c *request.Call, r *api.ChangeMessageVisibilityRequest) (*api.Nothing, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
 	if err != nil {

@@ -172,7 +172,8 @@ func (m *Machine) repeat(in Input) bool {
 			x.repeats++
 		}
 		m.deliveries = append(m.deliveries, Delivery{
-			Offset: offset, Receives: uint32(x.receives), FirstReceived: x.first, Received: x.last,
+			Offset: offset, Receives: uint32(x.receives), Pauses: uint32(x.pauses),
+			FirstReceived: x.first, Received: x.last,
 			Deadline: min(m.now+visibility, x.last+maxLease, maxTime),
 		})
 	}

@@ -28,7 +28,8 @@ const (
 	leased
 	// delayed: the message's delay has not ended. The end is in node.at on a FIFO queue, and in record.due on a standard queue.
 	delayed
-	// held: another queue has rejected the message during a transfer, so it is invisible until node.at.
+	// held: the message is invisible until node.at, because another queue has rejected it during a transfer, or a client
+	// has paused it (pause.go).
 	held
 	// moving: being moved to another queue; node.at is the move's sequence number.
 	moving

@@ -48,7 +48,7 @@ func (m *Machine) edit(in Input) {
 				continue
 			}
 			m.reveal(p, s, ref)
-		case s == leased || s == held:
+		case s == leased || (s == held && !m.nodes.nodes[n].isPaused()): // No client works on a paused message.
 			order.skip(m, ref)
 			continue
 		case in.Kind == Redrive && order.overtakes(m, ref):
@@ -79,7 +79,7 @@ func (m *Machine) rejected(maxMessages int) []Pick {
 	pickIfHeld := func(offset int64) {
 		n, s, _ := m.lookup(offset)
 		x := &m.nodes.nodes[n]
-		if s == held && x.at > m.now { // An unloaded message keeps its status after its deadline.
+		if s == held && !x.isPaused() && x.at > m.now { // An unloaded message keeps its status after its deadline.
 			picks = append(picks, Pick{Offset: offset, Receives: uint32(x.receives)})
 		}
 	}
@@ -159,7 +159,7 @@ func (m *Machine) redrive(p Pick, s status, ref uint32) uint64 {
 	return m.startMove(ref, destination{target: p.Target})
 }
 
-// reveal makes an in-flight, delayed, rejected or oversized message visible.
+// reveal makes an in-flight, delayed, paused, rejected or oversized message visible.
 func (m *Machine) reveal(p Pick, s status, ref uint32) {
 	if s == leased {
 		m.visibility(p.Offset, p.Receives, 0)
@@ -168,7 +168,8 @@ func (m *Machine) reveal(p Pick, s status, ref uint32) {
 
 	// The deadline 0 erases a rejection. While moves are unfinished, a restart must still know to cancel those behind it.
 	op := Op{Kind: OpHide, Offset: p.Offset}
-	if _, unfinished := m.moves.first(); unfinished && s == held && m.cfg.FIFO {
+	rejected := s == held && !m.nodes.nodes[m.node(p.Offset)].isPaused()
+	if _, unfinished := m.moves.first(); unfinished && rejected && m.cfg.FIFO {
 		op.Deadline = max(1, m.now)
 	}
 	m.emit(op)
@@ -186,17 +187,23 @@ func (m *Machine) reveal(p Pick, s status, ref uint32) {
 	m.surface(ref)
 }
 
-// applyHide hides an unloaded message until op.Deadline, and abandons its move if it has one.
+// applyHide hides an unloaded message until op.Deadline, and abandons its move if it has one. A deadline that
+// follows a receive, and is neither 0 nor that of an oversized message, is the end of a pause.
 func (m *Machine) applyHide(op Op) {
 	n := m.state(op.Offset)
 	if n == 0 {
 		return
 	}
 	x := &m.nodes.nodes[n]
+	pauses := x.status == leased && x.flags&nodeForced == 0 && op.Deadline > 0 && op.Deadline < leastNever
 	if x.status == moving {
 		m.moves.end(x.at)
 	}
 	x.status = hiddenStatus(op.Deadline)
 	x.at = op.Deadline
-	x.flags |= nodeForced
+	if pauses {
+		x.recoverPause()
+	} else {
+		x.flags |= nodeForced
+	}
 }

@@ -11,7 +11,7 @@ const (
 	// Expired: the visibility timeout of the receipt handle has ended. It occurs on FIFO queues, and with Input.OwnLease.
 	Expired
 	// Moving: a Delete on a standard queue; the message is on its way to another
-	// queue, which may still reject it. Or a Return whose Input.Received is not yet past.
+	// queue, which may still reject it. Or an Undo whose Input.Received is not yet past.
 	Moving
 	// Gone: the message was deleted, purged, moved or expired, or never existed.
 	Gone
@@ -71,6 +71,8 @@ type Delivery struct {
 	Offset int64
 	// Receives is the receive count, including this delivery.
 	Receives uint32
+	// Pauses is how often the message has paused; see node.pauses.
+	Pauses uint32
 	// The times are ms since the epoch. A retry with an attempt ID leaves Received as it was.
 	FirstReceived int64
 	Received      int64

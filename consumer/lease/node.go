@@ -1,7 +1,7 @@
 package lease
 
 // node is the optional part of a message's state. It exists only while the message has a timer or has been received. A
-// node is in at most one list: a slot of the timing wheel, or the redelivery list (Machine.requeue).
+// node is in at most one list: a slot of the timing wheel, or a redelivery list (Machine.requeue or Machine.resumed).
 type node struct {
 	at    int64 // deadline, due time or move sequence, by status; 0 = lease ended
 	first int64 // time of the first receive; until then, see nodeMoved
@@ -16,6 +16,7 @@ type node struct {
 	// repeats counts how often the last receive was retried with its ReceiveRequestAttemptId, minus the retries that Return
 	// has undone. Once the count reaches maxRepeats, it no longer changes.
 	repeats uint8
+	pauses  uint8  // how often a client has paused the message, up to maxPauses; a restart keeps at most 1
 	attempt uint32 // index of the retriable FIFO receive that holds the lease; 0 = none
 }
 
@@ -32,6 +33,8 @@ const (
 	nodeTimer
 	// nodeResponsesKnown: node.repeats is accurate. The journal does not count retried receives, so the flag is lost in a restart.
 	nodeResponsesKnown
+	// nodePaused: a pause has ended the last receive; see node.isPaused.
+	nodePaused
 )
 
 const (

@@ -183,6 +183,7 @@ func (d *driver) step(t *rapid.T, in lease.Input) {
 		want = d.q.abandon(in.Offset, in.Attempt)
 	case lease.Return:
 		want = d.q.giveBack(in.Offset, in.Attempt)
+	case lease.Undo:
 	case lease.Purge:
 		d.q.purge(in.Upto)
 		want = lease.Done

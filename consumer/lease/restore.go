@@ -145,6 +145,9 @@ func (m *Machine) restoreStates(d *decoder, base int64) {
 			switch s.class {
 			case classHeld:
 				x.status = hiddenStatus(s.at)
+				if !s.forced {
+					x.recoverPause()
+				}
 			case classMove:
 				x.status = moving
 				m.moves.queue = append(m.moves.queue, move{sequence: uint64(s.at), offset: offset})

@@ -3,16 +3,21 @@ package lease
 // A journal can hold times of a clock that was ahead and has been corrected. Leases and deduplication IDs would then last
 // too long. The corrections in this file are not journaled as ops, so they become durable only with the next snapshot.
 
+// rewindStep is the unit in which Rewind shifts the time of a receive, in ms. The time in a receipt handle thus still matches
+// it modulo this number, which is prime so that the time of another receive seldom does. See Machine.replaced.
+const rewindStep = 1009
+
 // Rewind corrects the recovered receive times after the clock was set back by the given milliseconds, so that each
 // visibility timeout keeps its remaining time. The value may be negative. Call it before Recovered.
 func (m *Machine) Rewind(ms int64) {
+	wholeSteps := ms + (rewindStep-ms%rewindStep)%rewindStep // Rounding up keeps the receives in the past.
 	for _, n := range m.ahead.states {
 		x := &m.nodes.nodes[n]
 		if x.status != moving && x.at > 0 {
 			x.at = max(0, x.at-ms)
 		}
-		x.last = max(0, x.last-ms)
-		x.first = min(x.first, x.last) // The first receive may predate the clock error, so its time is only capped.
+		x.first = min(x.first, max(0, x.last-ms)) // The first receive may predate the clock error, so its time is only capped.
+		x.last = max(0, x.last-wholeSteps)
 	}
 
 	for _, id := range m.attempts.byHash {

@@ -138,7 +138,11 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 			Visibility: s.pos(t, d, 2), OwnLease: d.HasArg("own-lease"),
 		}
 	case "return":
-		in = lease.Input{Kind: lease.Return, Offset: s.pos(t, d, 0), Attempt: uint32(s.pos(t, d, 1)), Received: s.int(t, d, "received", 0)}
+		in = lease.Input{Kind: lease.Return, Offset: s.pos(t, d, 0), Attempt: uint32(s.pos(t, d, 1))}
+	case "undo":
+		in = lease.Input{
+			Kind: lease.Undo, Offset: s.pos(t, d, 0), Attempt: uint32(s.pos(t, d, 1)), Visibility: s.int(t, d, "pause", 0),
+		}
 	case "abandon":
 		in = lease.Input{Kind: lease.Abandon, Offset: s.pos(t, d, 0), Attempt: uint32(s.pos(t, d, 1))}
 	case "hold":
@@ -187,6 +191,7 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 	default:
 		t.Fatalf("%s: unknown command %q", d.Pos, d.Cmd)
 	}
+	in.Received = s.int(t, d, "received", 0)
 	s.step(in)
 	return s.end()
 }
@@ -246,6 +251,9 @@ func (s *story) step(in lease.Input) {
 			fmt.Fprintf(&s.out, "answer %s", outcome(e.Outcome))
 			for _, d := range e.Deliveries {
 				fmt.Fprintf(&s.out, " %d(receives=%d first=%d until=%d)", d.Offset, d.Receives, d.FirstReceived, d.Deadline)
+				if d.Pauses > 0 {
+					fmt.Fprintf(&s.out, "(pauses=%d)", d.Pauses)
+				}
 			}
 			if e.Moves > 0 {
 				fmt.Fprintf(&s.out, " %d moves up to %d", e.Moves, e.Sequence)

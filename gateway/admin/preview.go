@@ -146,7 +146,7 @@ func (p *Preview) countHeld(messages []operator.Message) error {
 			return err
 		}
 		for _, m := range inFlight.Messages {
-			if _, known := first[m.Group]; !known && !m.Moving && !m.TooLarge {
+			if _, known := first[m.Group]; !known && m.HoldsBackRedrive() {
 				first[m.Group] = m.Position()
 			}
 		}

@@ -47,7 +47,8 @@ const (
 	MessageGroupID
 	AWSTraceHeader
 	DeadLetterQueueSourceArn
-	allSystem = 1<<iota - 1
+	ApproximatePauseCount // not an attribute of Amazon SQS
+	allSystem             = 1<<iota - 1
 )
 
 // SelectSystem returns the union of the attributes that the lists name. Unknown names are ignored.
@@ -76,6 +77,8 @@ func SelectSystem(lists ...[]string) SystemAttributes {
 				s |= AWSTraceHeader
 			case "DeadLetterQueueSourceArn":
 				s |= DeadLetterQueueSourceArn
+			case "ApproximatePauseCount":
+				s |= ApproximatePauseCount
 			}
 		}
 	}

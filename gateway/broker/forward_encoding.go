@@ -122,7 +122,8 @@ func (o *outcome) wire() *forward.Outcome {
 		m := &o.received[i]
 		w.Received = append(w.Received, forward.Received{
 			Handle: m.Handle, Partition: m.Partition, Offset: m.Offset, Written: m.Written.UnixMilli(),
-			FirstReceived: m.FirstReceived.UnixMilli(), ReceiveCount: m.ReceiveCount, Record: m.Record,
+			FirstReceived: m.FirstReceived.UnixMilli(), ReceiveCount: m.ReceiveCount, PauseCount: m.PauseCount,
+			Record: m.Record,
 		})
 	}
 	for _, m := range o.sent {
@@ -162,7 +163,8 @@ func (a *attempt) decode(data []byte) (o outcome, err error) {
 		m := &w.Received[i]
 		o.received = append(o.received, consumer.Received{
 			Handle: m.Handle, Partition: m.Partition, Offset: m.Offset, Written: time.UnixMilli(m.Written),
-			FirstReceived: time.UnixMilli(m.FirstReceived), ReceiveCount: m.ReceiveCount, Record: m.Record,
+			FirstReceived: time.UnixMilli(m.FirstReceived), ReceiveCount: m.ReceiveCount, PauseCount: m.PauseCount,
+			Record: m.Record,
 		})
 	}
 	for _, m := range w.Sent {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -114,6 +115,9 @@ func goldenExchanges() []exchange {
 	copies := &Page{Entries: []PageEntry{{Message: withMetadata, MaybeMoved: true, Replayed: true}}}
 	oversized := &Page{Entries: []PageEntry{{Message: operator.Message{TooLarge: true}}}}
 	waiting := &Page{Entries: []PageEntry{{Message: operator.Message{Stalled: true, Rejected: true}}}}
+	paused := &Page{Entries: []PageEntry{{Message: operator.Message{Paused: true, PauseCount: 1}}}}
+	resumed := outcome{received: slices.Clone(received.received)}
+	resumed.received[0].PauseCount = 1
 	private := sent
 	private.PrivateDeduplication = true
 
@@ -137,6 +141,8 @@ func goldenExchanges() []exchange {
 		{"peek at a copy with metadata", operation{kind: opPeek, peek: &forward.Peek{Max: 1, BodyLimit: 1}}, outcome{peeked: copies}},
 		{"peek at an oversized message", operation{kind: opPeek, peek: &forward.Peek{Max: 1, BodyLimit: 1}}, outcome{peeked: oversized}},
 		{"peek at a waiting dead letter", operation{kind: opPeek, peek: &forward.Peek{Max: 1, BodyLimit: 1}}, outcome{peeked: waiting}},
+		{"peek at a paused message", operation{kind: opPeek, peek: &forward.Peek{Max: 1, BodyLimit: 1}}, outcome{peeked: paused}},
+		{"receive after a pause", operation{kind: opReceive, receive: receive}, resumed},
 		{"incomplete ranking", operation{kind: opPeek, peek: ranking}, outcome{peeked: &Page{Incomplete: true, Counted: true}}},
 		{"search", operation{kind: opPeek, peek: search}, outcome{peeked: page}},
 		{"search with its cost", operation{kind: opPeek, peek: search}, outcome{peeked: &Page{Scanned: 1, Bytes: 2}}},

@@ -86,7 +86,7 @@ func (k kind) describe() description {
 			name:      "return",
 			arguments: handleBatch,
 			retry:     retryIfSeen,
-			late:      lateRejected, // A late attempt would undo a later receive that has the same receive count.
+			late:      lateRejected, // On a standard queue, a late attempt would undo the next receive; see retryIfSeen.
 			run:       (*Broker).runReturn,
 		}
 	case opPurge:
@@ -215,8 +215,8 @@ const (
 	// response does arrive late, they are made visible again.
 	retryWithAttemptID
 	// retryIfSeen is for opReturn, which makes received messages visible again. It is retried only if the client may have
-	// seen the messages. Otherwise the next receive has the same receive count, by which opReturn identifies a receive,
-	// and a retry could undo that receive too.
+	// seen the messages. Otherwise the next receive has the same receive count, and a retry could undo that
+	// receive too, because only a FIFO queue also compares the time in the receipt handle.
 	retryIfSeen
 	// retryNever operations fail with consumer.ErrInDoubt instead of running again.
 	retryNever

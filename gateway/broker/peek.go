@@ -165,6 +165,7 @@ func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) 
 		Partition: got.Partition, Offset: got.Offset,
 		State: StateNames()[got.State], TooLarge: got.TooLarge,
 		Moving: got.Moving, Stalled: got.Stalled, Rejected: got.Rejected,
+		Paused: got.Paused, PauseCount: int(got.Pauses),
 		Sent:          cmp.Or(m.SentMillis, got.Written.UnixMilli()),
 		FirstReceived: cmp.Or(m.FirstReceivedMillis, got.FirstReceived), VisibleAt: got.VisibleAt,
 		ReceiveCount: m.ReceiveCount + int(got.Receives),

@@ -165,9 +165,12 @@ func rankedEntries(shards []*shardRanking) (all []PageEntry) {
 	return all
 }
 
+// Tries returns how often the message was received or paused in this queue.
+func (e *PageEntry) Tries() int { return int(e.Receives) + e.Message.PauseCount }
+
 func byReceives(a, b PageEntry) int {
 	return cmp.Or(
-		cmp.Compare(b.Receives, a.Receives),
+		cmp.Compare(b.Tries(), a.Tries()),
 		cmp.Compare(a.Message.Partition, b.Message.Partition),
 		cmp.Compare(a.Message.Offset, b.Message.Offset),
 	)

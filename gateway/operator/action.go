@@ -114,12 +114,16 @@ func (a Action) Route() string { return "messages/" + a.Name }
 
 // AppliesTo reports whether the action changes a message. A message that is being moved can only be deleted, and only if
 // the move is stalled. A message that is held for its size is treated as visible, because no client works on it.
+// Nor does one work on a paused message, to which every action applies.
 func (a Action) AppliesTo(m *Message) bool {
 	if m.Stalled {
 		return a.Input == lease.Discard
 	}
 	if m.TooLarge {
 		return slices.Contains(a.States, StateVisible)
+	}
+	if m.Paused {
+		return true
 	}
 	return !m.Moving && slices.Contains(a.States, m.State)
 }

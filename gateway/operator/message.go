@@ -40,13 +40,18 @@ type Message struct {
 	// TooLarge reports whether it is held in flight because it exceeds `receive.max_response_bytes`. It can be deleted or
 	// redriven. See docs/edge-cases.md#receives.
 	TooLarge bool `json:"too_large,omitempty"`
+	// Paused reports whether it is in flight because a client has paused it. It can be deleted or redriven. See
+	// docs/guarantees.md#pausing-a-message.
+	Paused bool `json:"paused,omitempty"`
+	// PauseCount is its `ApproximatePauseCount`. It is 0 if no client has paused it.
+	PauseCount int `json:"pause_count,omitempty"`
 	// Sent is the `SentTimestamp`, as in ReceiveMessage. For a dead letter, this field and those on receives include its time
 	// in the source queue.
 	Sent int64 `json:"sent_ms"`
 	// FirstReceived is when it was first received, in milliseconds since 1970. It is 0 if it was never received, or if it is
 	// deleted.
 	FirstReceived int64 `json:"first_received_ms"`
-	// VisibleAt is the end of its visibility timeout or delay, in milliseconds since 1970. It is 0 if it is visible, moving or too large.
+	// VisibleAt is the end of its visibility timeout, pause or delay, in milliseconds since 1970. It is 0 if it is visible, moving or too large.
 	VisibleAt int64 `json:"visible_at_ms"`
 	// Arrived is when it was sent or moved to this queue, in milliseconds since 1970.
 	Arrived int64 `json:"arrived_ms"`
@@ -83,6 +88,10 @@ func (m *Message) Truncated() bool {
 	cutsAttribute := slices.ContainsFunc(m.Attributes, func(a MessageAttribute) bool { return a.Truncated })
 	return m.Body.Truncated || cutsAttribute || m.MetadataOmitted > 0
 }
+
+// HoldsBackRedrive reports whether a message in flight keeps a redrive from taking the later messages of its FIFO group.
+// It does not if it is leaving already, or if the redrive can take it along.
+func (m *Message) HoldsBackRedrive() bool { return !m.Moving && !m.TooLarge && !m.Paused }
 
 // MessageAttribute is an attribute that the sender gave a message.
 type MessageAttribute struct {

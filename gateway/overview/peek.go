@@ -28,7 +28,7 @@ const peekTimeout = 8 * time.Second
 // maxSelectionBytes bounds the strings in a message filter, which a replay stores in the catalog.
 const maxSelectionBytes = 4096
 
-// poisonReceives is the receive count from which a message that blocks its FIFO group is flagged as a possible
+// poisonReceives is the sum of receives and pauses from which a message that blocks its FIFO group is flagged as a possible
 // poison message. A healthy message can also have several receives, if earlier messages of its batch were retried.
 const poisonReceives = 8
 
@@ -128,7 +128,7 @@ func (o *Overview) BlockedGroups(ctx context.Context, name string, query admin.M
 		}
 		list.Groups = append(list.Groups, admin.BlockedGroup{
 			Group: e.Message.Group, Reason: reason, Waiting: e.Waiting, Message: e.Message,
-			MaybePoison: e.Receives >= poisonReceives && !e.Message.Moving,
+			MaybePoison: e.Tries() >= poisonReceives && !e.Message.Moving,
 		})
 	}
 	return list, nil

@@ -77,7 +77,7 @@ func (o *Overview) firstInFlight(ctx context.Context, q *broker.Queue, entries [
 			return nil, err
 		}
 		for i := range page.Entries {
-			if m := &page.Entries[i].Message; groups[m.Group] && !m.Moving && !m.TooLarge {
+			if m := &page.Entries[i].Message; groups[m.Group] && m.HoldsBackRedrive() {
 				first[m.Group] = m.Position()
 				delete(groups, m.Group)
 			}
@@ -117,7 +117,8 @@ func (e *editor) skipRejected(ctx context.Context, entries []broker.PageEntry) e
 				continue
 			case m.State == operator.StateInFlight && !m.TooLarge:
 				e.result.InFlight++
-				if e.rejection != nil && m.ReceiveCount == receives[m.Position()] { // The target's rejection made the message invisible, not a receive.
+				notReceived := m.ReceiveCount == receives[m.Position()] && !m.Paused
+				if e.rejection != nil && notReceived { // The target's rejection made the message invisible.
 					e.result.Rejected++
 				}
 			case e.ordered:

@@ -185,6 +185,7 @@ type Received struct {
 	Written       int64        `msg:"w"` // ms
 	FirstReceived int64        `msg:"f"` // ms
 	ReceiveCount  int          `msg:"c"`
+	PauseCount    int          `msg:"pc,omitempty"`
 	Record        codec.Record `msg:"r"`
 }
 

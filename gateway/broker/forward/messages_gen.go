@@ -1841,31 +1841,49 @@ func (z Pick) Msgsize() (s int) {
 // MarshalMsg implements msgp.Marshaler
 func (z *Received) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
-	// map header, size 7
-	// string "h"
-	o = append(o, 0x87, 0xa1, 0x68)
-	o = msgp.AppendString(o, z.Handle)
-	// string "p"
-	o = append(o, 0xa1, 0x70)
-	o = msgp.AppendInt64(o, z.Partition)
-	// string "o"
-	o = append(o, 0xa1, 0x6f)
-	o = msgp.AppendInt64(o, z.Offset)
-	// string "w"
-	o = append(o, 0xa1, 0x77)
-	o = msgp.AppendInt64(o, z.Written)
-	// string "f"
-	o = append(o, 0xa1, 0x66)
-	o = msgp.AppendInt64(o, z.FirstReceived)
-	// string "c"
-	o = append(o, 0xa1, 0x63)
-	o = msgp.AppendInt(o, z.ReceiveCount)
-	// string "r"
-	o = append(o, 0xa1, 0x72)
-	o, err = (*record)(&z.Record).MarshalMsg(o)
-	if err != nil {
-		err = msgp.WrapError(err, "Record")
-		return
+	// check for omitted fields
+	zb0001Len := uint32(8)
+	var zb0001Mask uint8 /* 8 bits */
+	_ = zb0001Mask
+	if z.PauseCount == 0 {
+		zb0001Len--
+		zb0001Mask |= 0x40
+	}
+	// variable map header, size zb0001Len
+	o = append(o, 0x80|uint8(zb0001Len))
+
+	// skip if no fields are to be emitted
+	if zb0001Len != 0 {
+		// string "h"
+		o = append(o, 0xa1, 0x68)
+		o = msgp.AppendString(o, z.Handle)
+		// string "p"
+		o = append(o, 0xa1, 0x70)
+		o = msgp.AppendInt64(o, z.Partition)
+		// string "o"
+		o = append(o, 0xa1, 0x6f)
+		o = msgp.AppendInt64(o, z.Offset)
+		// string "w"
+		o = append(o, 0xa1, 0x77)
+		o = msgp.AppendInt64(o, z.Written)
+		// string "f"
+		o = append(o, 0xa1, 0x66)
+		o = msgp.AppendInt64(o, z.FirstReceived)
+		// string "c"
+		o = append(o, 0xa1, 0x63)
+		o = msgp.AppendInt(o, z.ReceiveCount)
+		if (zb0001Mask & 0x40) == 0 { // if not omitted
+			// string "pc"
+			o = append(o, 0xa2, 0x70, 0x63)
+			o = msgp.AppendInt(o, z.PauseCount)
+		}
+		// string "r"
+		o = append(o, 0xa1, 0x72)
+		o, err = (*record)(&z.Record).MarshalMsg(o)
+		if err != nil {
+			err = msgp.WrapError(err, "Record")
+			return
+		}
 	}
 	return
 }
@@ -1924,6 +1942,12 @@ func (z *Received) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				err = msgp.WrapError(err, "ReceiveCount")
 				return
 			}
+		case "pc":
+			z.PauseCount, bts, err = msgp.ReadIntBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "PauseCount")
+				return
+			}
 		case "r":
 			bts, err = (*record)(&z.Record).UnmarshalMsg(bts)
 			if err != nil {
@@ -1944,7 +1968,7 @@ func (z *Received) UnmarshalMsg(bts []byte) (o []byte, err error) {
 
 // Msgsize returns an upper bound estimate of the number of bytes occupied by the serialized message
 func (z *Received) Msgsize() (s int) {
-	s = 1 + 2 + msgp.StringPrefixSize + len(z.Handle) + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.IntSize + 2 + (*record)(&z.Record).Msgsize()
+	s = 1 + 2 + msgp.StringPrefixSize + len(z.Handle) + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.IntSize + 3 + msgp.IntSize + 2 + (*record)(&z.Record).Msgsize()
 	return
 }
 

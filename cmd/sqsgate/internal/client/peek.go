@@ -221,6 +221,9 @@ func printMessage(out *bytes.Buffer, m *operator.Message) {
 	if m.Rejected {
 		state += ", held because another queue has rejected it"
 	}
+	if m.Paused {
+		state += ", paused by a client"
+	}
 	if m.TooLarge {
 		state += ", held because it exceeds receive.max_response_bytes"
 	}
@@ -229,6 +232,9 @@ func printMessage(out *bytes.Buffer, m *operator.Message) {
 	field("Visible at", formatMillis(m.VisibleAt))
 	field("Sent", formatMillis(m.Sent))
 	field("Receive count", strconv.Itoa(m.ReceiveCount))
+	if m.PauseCount > 0 {
+		field("Pause count", strconv.Itoa(m.PauseCount))
+	}
 	field("First received", formatMillis(m.FirstReceived))
 	field("Group", m.Group)
 	field("Deduplication ID", m.DeduplicationID)

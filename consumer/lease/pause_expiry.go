@@ -1,0 +1,75 @@
+package lease
+
+import "cmp"
+
+// A message that always fails could pause until it expires, and in a FIFO group its successors would expire with it. Under a
+// redrive policy, it becomes a dead letter instead:
+//
+//  1. In the last quarter of its retention, a pause counts as a receive. The queue cannot tell a bad message from an outage,
+//     so that begins only when the message has been pausing there for some time (patience).
+//  2. A long outage must not cost that time again for each message of a group. So pauses also count once no message has been
+//     deleted for three times as long.
+//  3. Shortly before it expires, a message that has paused gets no further receive, whatever its count (pausedTooLong). That
+//     covers a high maxReceiveCount, slow clients, and restarts that keep rule 1 from taking effect.
+//  4. No pause takes more than an eighth of the time that is left.
+
+const (
+	// maxPatience lets an outage of a quarter of an hour pass without a counted pause, in ms.
+	maxPatience = 20 * 60 * 1000
+	// maxLastCall bounds the time of rule 3, in ms. It is short, because any outage makes dead letters in that time.
+	maxLastCall = 10 * 60 * 1000
+)
+
+// latePauses records the pauses in the last quarter of the retention. It is not durable.
+type latePauses struct {
+	// since has the time of each message's first such pause, by offset.
+	since map[int64]int64
+	// sinceDelete is the time of the first such pause after the last delete, or 0.
+	sinceDelete int64
+}
+
+// guardsExpiry reports whether messages can both expire and become dead letters.
+func (m *Machine) guardsExpiry() bool { return m.cfg.MaxReceives > 0 && m.cfg.Retention > 0 }
+
+// timeLeft returns the ms from the given time until a loaded message expires.
+func (m *Machine) timeLeft(ref uint32, from int64) int64 {
+	return m.expiresAt(m.window.at(ref).sent()) - from
+}
+
+func (m *Machine) longestPause(ref uint32) int64 { return max(m.timeLeft(ref, m.now)/8, 1) }
+
+// noteLatePause records that a message was pausing at the given time, if that is in the last quarter of its retention. It
+// returns the first such time, or 0.
+func (m *Machine) noteLatePause(ref uint32, at int64) (since int64) {
+	if m.timeLeft(ref, at) > m.cfg.Retention/4 {
+		return 0
+	}
+
+	if m.late.since == nil {
+		m.late.since = make(map[int64]int64)
+	}
+	offset := m.window.offset(ref)
+	m.late.since[offset] = cmp.Or(m.late.since[offset], at)
+	return m.late.since[offset]
+}
+
+// pauseCounts records a pause that begins now, and reports whether it counts as a receive. It does not for a message behind
+// another of its FIFO group, which has probably paused only because that one has failed.
+func (m *Machine) pauseCounts(ref uint32) bool {
+	since := m.noteLatePause(ref, m.now)
+	if since == 0 {
+		return false
+	}
+	m.late.sinceDelete = cmp.Or(m.late.sinceDelete, m.now)
+	if m.cfg.FIFO && m.waitsInGroup(ref) {
+		return false
+	}
+
+	patience := min(maxPatience, m.cfg.Retention/32)
+	return m.now-since >= patience || m.now-m.late.sinceDelete >= 3*patience
+}
+
+// pausedTooLong reports whether a message has paused, and is about to expire.
+func (m *Machine) pausedTooLong(ref uint32) bool {
+	return m.hasPaused(ref) && m.guardsExpiry() && m.timeLeft(ref, m.now) <= min(maxLastCall, m.cfg.Retention/8)
+}

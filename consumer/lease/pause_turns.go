@@ -1,0 +1,68 @@
+package lease
+
+import (
+	"cmp"
+
+	"sqsgate/consumer/internal/fairness"
+)
+
+// Messages that have paused wait in a list of their own, and so do the FIFO groups that begin with one. However many there
+// are, they therefore delay no other message by more than their share.
+
+// pauseTurns divides the deliveries while both kinds of messages wait. It is not durable.
+type pauseTurns struct {
+	// overtaken counts the turns that others have had since a message that has paused was delivered. So a turn is not lost
+	// if its message does not fit into the response.
+	overtaken int
+	// yieldUntil is the time until which the messages that have paused get no turn.
+	yieldUntil int64
+}
+
+// take reports whether a message that has paused goes next, although others wait. It gets every fifth turn.
+func (t *pauseTurns) take(now int64) bool {
+	if t.overtaken < freshPerFailure || now < t.yieldUntil {
+		t.overtaken++
+		return false
+	}
+	return true
+}
+
+// yield lets the other messages go first for as long as a retry took that has ended in another pause. A call to a system
+// that is down often hangs, so a fifth of the deliveries could otherwise take nearly all of the clients' time.
+func (t *pauseTurns) yield(now, took int64) {
+	t.yieldUntil = max(t.yieldUntil, now+min(took, maxFailingGap))
+}
+
+// nextGroup returns the ready FIFO group that goes next. others and resumed are how many groups of each kind the current
+// receive may still serve, and it decrements one of them.
+func (m *Machine) nextGroup(others, resumed *int) uint32 {
+	if *resumed > 0 && (*others == 0 || m.turns.take(m.now)) {
+		*resumed--
+		return m.groups.resumedList.first()
+	}
+	*others--
+	return m.groups.readyList.first()
+}
+
+// nextStandard returns the next message to deliver from a standard queue, or 0 if scope permits none.
+func (m *Machine) nextStandard(scope fairness.Scope) uint32 {
+	resumed := m.nodes.nodes[m.resumed.first()].ref
+	if resumed == 0 {
+		return m.nextUnpaused(scope)
+	}
+	if scope == fairness.WhileOrdinary && !m.hasOrdinary() {
+		return 0
+	}
+
+	othersWait := m.Deliverable()+m.tenants.waiting > m.resumedCount
+	if othersWait && m.turns.take(m.now) {
+		return resumed
+	}
+	return cmp.Or(m.nextUnpaused(scope), resumed)
+}
+
+// retriesOnlyPaused reports whether there are visible retries, and all of them have paused.
+func (m *Machine) retriesOnlyPaused() bool {
+	resumed := m.resumedCount + m.groups.resumed
+	return resumed > 0 && resumed == m.retries+m.groups.retries
+}
