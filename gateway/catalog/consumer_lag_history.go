@@ -18,13 +18,24 @@ const (
 	minHistoryStep = 5 * time.Second
 )
 
+// relevance says whether a consumer needs the messages below an end offset, or its start time hides them.
+type relevance int
+
+const (
+	// undecided means that there is no sign of either. The messages count as a backlog.
+	undecided relevance = iota
+	// seemsSkipped means that the start time seems to hide all of the messages. A later read can disprove that.
+	seemsSkipped
+	// needed means that the start time does not hide all of them. That is final.
+	needed
+)
+
 // pastEnd is an end offset that a partition has had.
 type pastEnd struct {
 	offset int64
 	// reachedBy is the time of the last write below offset, or a later one. After transactions, it can be earlier.
 	reachedBy time.Time
-	// skipped means that the consumer's start time seems to hide all messages below offset, and needed that it does not.
-	skipped, needed bool
+	relevance relevance
 }
 
 type historyKey struct{ topic, topicCreated, consumer string }
@@ -80,21 +91,29 @@ func withPresentEnd(earlier []pastEnd, p *ydb.Partition, readFrom, now time.Time
 
 	last := len(ends) - 1
 	if last >= 0 && ends[last].offset == p.End {
-		ends[last].needed = ends[last].needed || p.WasRead
-		ends[last].skipped = !ends[last].needed && (ends[last].skipped || hasAsked)
+		switch {
+		case p.WasRead:
+			ends[last].relevance = needed
+		case hasAsked && ends[last].relevance == undecided:
+			ends[last].relevance = seemsSkipped
+		}
 		return ends
 	}
 
 	present := pastEnd{offset: p.End, reachedBy: p.NewestWrite(now)}
 	wroteSince := p.BytesLastDay > 0 && !p.LastWrite.Before(readFrom) // Without bytes, that can be the time of a restart.
 	hasGrown := last >= 0 && now.After(readFrom)                      // Nothing else may show a transaction.
-	present.needed = p.WasRead || wroteSince || hasGrown
-	present.skipped = !present.needed && (present.reachedBy.Before(readFrom) || hasAsked)
+	switch {
+	case p.WasRead, wroteSince, hasGrown:
+		present.relevance = needed
+	case present.reachedBy.Before(readFrom), hasAsked:
+		present.relevance = seemsSkipped
+	}
 
 	// The latest end is replaced until it is a step away from the one before, unless the skipped messages end there.
 	if last > 0 {
 		step := max(minHistoryStep, now.Sub(ends[0].reachedBy)/historySteps)
-		endsSkipped := ends[last].skipped && !present.skipped
+		endsSkipped := ends[last].relevance == seemsSkipped && present.relevance != seemsSkipped
 		if ends[last].reachedBy.Sub(ends[last-1].reachedBy) < step && !endsSkipped {
 			ends = ends[:last]
 		}
