@@ -41,7 +41,7 @@ func notice(action string) (text string, caution bool) {
 	case cautionOldMessages:
 		return "The queue was created on an existing topic. It starts with the topic's old messages, even those that an earlier queue deleted or purged.", true
 	case cautionOldTopic:
-		return "The queue was created. Its topic existed already.", false
+		return "The queue was created. It starts empty, on a topic that existed already.", false
 	case cautionRetention:
 		return notice("attributes")
 	case cautionKeptTopic:

@@ -68,12 +68,25 @@ func (o *Overview) statisticsOf(ctx context.Context, q *catalog.Queue, c *broker
 
 func (o *Overview) describeConsumer(ctx context.Context, q *catalog.Queue, c *broker.TopicConsumer) (statistics consumerStatistics) {
 	if lag, err := o.broker.Catalog.Lag(ctx, q, c.Name); err == nil {
-		statistics.uncommitted = &lag.Uncommitted
+		statistics.uncommitted = new(uncommittedOf(&lag, c.Entry))
 		statistics.removed = lag.Removed
 		statistics.maybeRemoved = lag.MaybeRemoved
 		statistics.hasSession = lag.HasSession
 	}
 	return statistics
+}
+
+// uncommittedOf counts a consumer's uncommitted messages. If the consumer is that of a queue, it omits the messages of a
+// deleted queue of the same name, which the new one commits only when it is loaded.
+func uncommittedOf(lag *catalog.Lag, queue *catalog.Queue) (n int64) {
+	if queue == nil {
+		return lag.Uncommitted
+	}
+	for i := range lag.Partitions {
+		p := &lag.Partitions[i]
+		n += max(0, p.End-max(p.Next, queue.Start[p.ID]))
+	}
+	return n
 }
 
 func shownConsumer(c *topicConsumer) admin.TopicConsumer {

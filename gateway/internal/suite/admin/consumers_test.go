@@ -242,3 +242,27 @@ func TestTopicConsumersShowRemovedMessages(t *testing.T) {
 		}
 	})
 }
+
+func TestConsumersCountOnlyWhatAQueueWillDeliver(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		const page = "/ui/queues/orders"
+		ordersWith(s, &Ydb_Topic.Consumer{Name: "ledger"})
+		s.CreateQueue("orders@audit", nil)
+		v := s.OpenConsole(console.Options{})
+		v.WantPage(http.StatusOK, page, "this queue 3 ")
+
+		v.Post(page, "do", "delete", "confirm", "orders")
+		created := v.Post("/ui/", "do", "create", "name", "orders")
+		v.WantPage(http.StatusOK, created, "It starts empty", "this queue 0 ", "ledger another application 3 ")
+		v.WantPage(http.StatusOK, page+"@audit", "this queue 3 ", "queue orders 0 ")
+
+		s.Send("orders", "new", "newer")
+		testcheck.Elapse(10 * time.Second)
+		wantUncommitted(s, "after two sends", 2, 5, 5)
+		v.WantPage(http.StatusOK, page, "this queue 2 ")
+
+		v.Post(page, "do", "purge", "confirm", "orders")
+		v.WantPage(http.StatusOK, page, "this queue 0 ")
+	})
+}
