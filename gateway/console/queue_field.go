@@ -42,7 +42,9 @@ func (c *Console) queueField(r *http.Request, form input, field string, onlyFIFO
 	case onlyFIFO && c.opts.Catalog.Has(name+fifoSuffix):
 		return name + fifoSuffix
 	case !c.opts.Catalog.Has(name):
-		form.likely[field] = fmt.Sprintf("There is no queue named %.512s.", name) // A lookup may still find its topic.
+		form.likely[field] = noSuchQueue(name) // A lookup may still find its topic.
 	}
 	return name
 }
+
+func noSuchQueue(name string) string { return fmt.Sprintf("There is no queue named %.512s.", name) }

@@ -81,6 +81,9 @@ func atField(err error, form url.Values) error {
 
 	parameter, _ := reword(message)
 	text := describe(err)
+	if text == describe(api.RedriveTargetMissing("")) {
+		text = noSuchQueue(strings.TrimSpace(form.Get(fieldDeadLetterQueue)))
+	}
 	fields := map[string]string{
 		api.AttrRedrivePolicy: fieldDeadLetterQueue, "Endpoint": "queue", "Too many tags": "key",
 		"Message must": "body", "Message too long": "body", "message attribute": "attributes", "Invalid characters": "attributes",

@@ -46,7 +46,8 @@ func TestConsoleMarksEachBadField(t *testing.T) {
 		const tooLarge = "Message must be shorter than 1024 bytes. The body and the attributes count together."
 		const queue, topic = "/ui/queues/q", "/ui/topics/t"
 		for _, c := range []struct{ path, fields, want string }{
-			{"/ui/", "do=create&name=n&deadLetterQueue=gone&maxReceiveCount=1", "deadLetterQueue: Dead letter target does not exist."},
+			{"/ui/", "do=create&name=n&deadLetterQueue=gone&maxReceiveCount=1", "deadLetterQueue: There is no queue named gone."},
+			{queue, "do=attributes&deadLetterQueue=gone&maxReceiveCount=1", "deadLetterQueue: There is no queue named gone."},
 			{"/ui/", "do=create&name=n&deadLetterQueue=f.fifo&maxReceiveCount=1", "deadLetterQueue: Dead-letter queue must be same type of queue as the source."},
 			{"/ui/", "do=create&name=q&deadLetterQueue=gone&maxReceiveCount=1001", "deadLetterQueue: There is no queue named gone.\n" +
 				"maxReceiveCount: Enter a whole number from 1 to 1,000.\nname: A queue named q exists already."},
