@@ -21,8 +21,11 @@ const (
 	// previous one takes one to three bytes.
 	maxPreviewBytes = 32 << 20
 	tokenOverhead   = 16 // bytes of a string header
-	// maxBlockers bounds the messages in flight that a preview lists.
+	// maxBlockers bounds the messages in flight that one search of a preview lists.
 	maxBlockers = 5 * operator.MaxMessageLimit
+	// maxGroupSearches is the number of FIFO groups up to which a page's groups are searched one by one, so that the
+	// messages of other groups do not count toward maxBlockers.
+	maxGroupSearches = 10
 )
 
 var errPreviewTooLarge = errors.New("the selection is too large to be confirmed at once; narrow it, or set a limit")
@@ -136,11 +139,39 @@ func (p *Preview) countHeld(messages []operator.Message) error {
 	if !p.IsUpperBound() {
 		return nil
 	}
-	w := Walk{Query: MessageQuery{State: operator.StateInFlight, BodyLimit: 1}, Limit: maxBlockers}
-	if !slices.ContainsFunc(messages, func(m operator.Message) bool { return m.Group != messages[0].Group }) {
-		w.Query.Group = messages[0].Group
-	}
 	first := map[string]operator.Position{}
+	for _, group := range groupsToSearch(messages) {
+		if err := p.findBlockers(group, first); err != nil {
+			return err
+		}
+	}
+
+	for i := range messages {
+		m := &messages[i]
+		at, blocked := first[m.Group]
+		if !p.action.AppliesTo(m) || (blocked && at.Compare(m.Position()) < 0) {
+			p.Held++
+		}
+	}
+	return nil
+}
+
+// groupsToSearch returns the groups of the messages. If they are too many, it returns only "", which selects all groups.
+func groupsToSearch(messages []operator.Message) (groups []string) {
+	for i := range messages {
+		if !slices.Contains(groups, messages[i].Group) {
+			groups = append(groups, messages[i].Group)
+		}
+		if len(groups) > maxGroupSearches {
+			return []string{""}
+		}
+	}
+	return groups
+}
+
+// findBlockers adds to first the position of the first message in flight of a group, or of each group if group is "".
+func (p *Preview) findBlockers(group string, first map[string]operator.Position) error {
+	w := Walk{Query: MessageQuery{State: operator.StateInFlight, Group: group, BodyLimit: 1}, Limit: maxBlockers}
 	for inFlight, err := range w.Pages(p.list) {
 		if err != nil {
 			return err
@@ -152,14 +183,6 @@ func (p *Preview) countHeld(messages []operator.Message) error {
 		}
 	}
 	p.HeldIsMinimum = p.HeldIsMinimum || w.Query.PageToken != ""
-
-	for i := range messages {
-		m := &messages[i]
-		at, blocked := first[m.Group]
-		if !p.action.AppliesTo(m) || (blocked && at.Compare(m.Position()) < 0) {
-			p.Held++
-		}
-	}
 	return nil
 }
 
@@ -213,7 +236,8 @@ func (p *Preview) Consequences(format func(int64) string) (sentences []string) {
 	if p.HeldIsMinimum && p.Held < p.Count {
 		held = fmt.Sprintf("at least %d of the %d messages", p.Held, p.Count)
 	}
-	add(p.Held > 0 || p.HeldIsMinimum, "Messages that are in flight now keep %s in the queue. Wait for the workers, or release the groups first.", held)
+	add(p.Held > 0, "Messages that are in flight now keep %s in the queue. Wait for the workers, or release the groups first.", held)
+	add(p.Held == 0 && p.HeldIsMinimum, "Too many messages are in flight to check in advance whether any will stay.")
 	add(p.action.Moves && p.Sourceless > 0, "Unless you choose a destination, %s will be skipped: %s.", operator.Share(p.Sourceless, p.Count), SkipNoSource)
 	add(p.action.Destructive && p.Affected() > 0, "%s", p.replayWarning(format))
 	add(p.action.Destructive && p.Gaps > operator.MaxPlanGaps && p.Unreplayable < p.Affected(),

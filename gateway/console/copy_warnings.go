@@ -13,6 +13,11 @@ import (
 	"sqsgate/gateway/operator"
 )
 
+// strandedWarning follows the number of the messages that make a move task fail.
+const strandedWarning = " will stay in this queue: " + admin.SkipNoSource + ". " +
+	"The redrive moves what it can, and then fails. " +
+	"If you choose a destination, it gets all messages, also those that have a source queue."
+
 // copyWarnings is the part of a form that warns if redriven or replayed messages would also reach other consumers.
 type copyWarnings struct {
 	// Link loads the warnings for the destination that the user has chosen.
@@ -56,13 +61,19 @@ func (c *Console) copyWarningsView(ctx context.Context, r *http.Request, p *page
 	to := cmp.Or(p.Params.Get("to"), p.Params.Get("destination"))
 	warnings := c.warnOfCopies(ctx, r, operator.Copies{To: to, Origins: origins, Replay: p.Params.Has("replay_since"), Since: since})
 	if to == "" && p.Params.Has("destination") { // Only the form of a move task has this field, and it has no preview.
-		stranded := c.countMessages(r.Context(), queueName(r), admin.MessageQuery{}, "", func(page *admin.MessageList, m *operator.Message) bool {
-			return !isDeadLetter(*m) || slices.Contains(page.InvalidSources, m.DeadLetterSource)
-		})
+		stranded := c.countMessages(r.Context(), queueName(r), admin.MessageQuery{}, "", failsMoveTask)
 		if stranded != "" {
-			warnings.Sentences = append(warnings.Sentences, stranded+" will make the redrive fail, unless you choose a destination: "+admin.SkipNoSource+".")
+			warnings.Sentences = append(warnings.Sentences, stranded+strandedWarning)
 		}
 	}
 	p.Data = warnings
 	return nil
+}
+
+// failsMoveTask reports whether a move task without a destination tries to move a message, and cannot. A task leaves a
+// message in flight alone, unless the gateway itself holds it for its size or after a rejected move.
+func failsMoveTask(page *admin.MessageList, m *operator.Message) bool {
+	tried := m.State != operator.StateInFlight || m.TooLarge || m.Rejected
+	hasSource := isDeadLetter(*m) && !slices.Contains(page.InvalidSources, m.DeadLetterSource)
+	return tried && !hasSource
 }

@@ -39,6 +39,8 @@ type messageList struct {
 	Tickable bool
 	// earlier counts the matches on the pages before this one.
 	earlier int64
+	// earlierUnreadable counts the bodies that the search for those pages could not read.
+	earlierUnreadable int64
 }
 
 // Actions returns the bulk actions that the list offers as buttons.
@@ -46,6 +48,9 @@ func (*messageList) Actions() []operator.Action { return buttonActions() }
 
 // Matched counts the matches of the whole search so far.
 func (l *messageList) Matched() int64 { return l.earlier + l.Found }
+
+// AllUnreadable counts the bodies that the whole search has been unable to read so far.
+func (l *messageList) AllUnreadable() int64 { return l.earlierUnreadable + l.Unreadable }
 
 // Link returns the link that exports the selected messages or applies an action to them. path is
 // relative to the queue's page.
@@ -163,7 +168,7 @@ func (c *Console) listMessages(ctx context.Context, r *http.Request, p *page, st
 	if polling(r) { // This request extends a list that began earlier.
 		list.Back = list.FirstPage
 	}
-	_, _ = fmt.Sscan(p.Params.Get("earlier"), &list.earlier) // Empty on the first page.
+	_, _ = fmt.Sscan(p.Params.Get("earlier"), &list.earlier, &list.earlierUnreadable) // Empty on the first page.
 	rows := make(map[operator.Position]string)
 	query, err := c.parseQuery(r)
 	if err == nil {
@@ -199,7 +204,7 @@ func (c *Console) listMessages(ctx context.Context, r *http.Request, p *page, st
 	}
 	list.Links = linksOf(r, "after", list.Query.PageToken)
 	if list.Links.Next != "" {
-		list.Links.Next = withParameter(list.Links.Next, "earlier", fmt.Sprint(list.Matched()))
+		list.Links.Next = withParameter(list.Links.Next, "earlier", fmt.Sprint(list.Matched(), list.AllUnreadable()))
 	}
 	return list, nil
 }

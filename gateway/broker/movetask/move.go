@@ -134,9 +134,20 @@ func (m *moveRounds) WaitsFor() string {
 	case m.waits <= briefWaits:
 		return ""
 	case m.left.Visible == 0:
-		return fmt.Sprintf("The task waits for messages that are being moved, were rejected, or wait for a parent partition: %d.", m.left.Delayed)
+		return fmt.Sprintf("The task waits for %s being moved, rejected, or behind a parent partition.",
+			messagesThatAre(m.left.Delayed))
+	case m.left.InFlight == 0:
+		return fmt.Sprintf("The task waits for %s delayed, or blocked in a FIFO group.", messagesThatAre(m.left.Visible))
 	}
-	return fmt.Sprintf("The task waits for messages that are delayed, or behind a message of their FIFO group: %d. Messages in flight: %d.", m.left.Visible, m.left.InFlight)
+	return fmt.Sprintf("The task waits for %s delayed, or blocked in a FIFO group. It does not move the %s in flight.",
+		messagesThatAre(m.left.Visible), messagesThatAre(m.left.InFlight))
+}
+
+func messagesThatAre(n int64) string {
+	if n == 1 {
+		return "1 message that is"
+	}
+	return fmt.Sprintf("%d messages that are", n)
 }
 
 func (m *moveRounds) Cursor() string { return m.task.Cursor }

@@ -138,3 +138,17 @@ func TestAFailedCountCompletesNoTask(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitingTaskSaysWhyInSentences(t *testing.T) {
+	for left, want := range map[consumer.Counts]string{
+		{Delayed: 1}: "The task waits for 1 message that is being moved, rejected, or behind a parent partition.",
+		{Visible: 2}: "The task waits for 2 messages that are delayed, or blocked in a FIFO group.",
+		{Visible: 1, InFlight: 3}: "The task waits for 1 message that is delayed, or blocked in a FIFO group. " +
+			"It does not move the 3 messages that are in flight.",
+	} {
+		m := moveRounds{waits: briefWaits + 1, left: left}
+		if got := m.WaitsFor(); got != want {
+			t.Errorf("with %+v left, the task says %q, want %q", left, got, want)
+		}
+	}
+}

@@ -171,7 +171,7 @@ func TestConsoleOffersTheQueuesThatCanTakeTheMessages(t *testing.T) {
 		s.CreateQueue("other", nil)
 		s.CreateQueue("ordered.fifo", object{"FifoQueue": "true"})
 		v := s.OpenConsole(console.Options{})
-		v.WantPage(http.StatusOK, v.RedirectOf("/ui/queues/q/messages/redrive?contains=m"), "Destination each message's source queue other Redrive 0 of 1 message")
+		v.WantPage(http.StatusOK, v.RedirectOf("/ui/queues/q/messages/redrive?contains=m"), "Destination each message's source queue other Redrive 1 message Choose a destination")
 		v.WantPage(http.StatusOK, "/ui/queues/q/messages/purge", "UTC cannot be replayed afterwards. The others can be replayed until 1 d after their arrival, unless")
 	})
 }

@@ -160,11 +160,14 @@ func TestWaitingRedriveSaysWhy(t *testing.T) {
 		held := s.Receive(dead, object{"MaxNumberOfMessages": 1, "VisibilityTimeout": 600})[0]
 		v := s.OpenConsole(console.Options{})
 		path := "/ui/queues/" + dead + "/dead-letters"
-		v.WantPage(http.StatusOK, path, "This moves the 1 message waiting", "It does not move the 1 message in flight. It waits until")
+		v.WantPage(http.StatusOK, path, "This moves the 1 message waiting", "It does not move the 1 message in flight. It waits until",
+			"To include it, release it first.")
 
 		s.StartMove(dead, jobs, 0)
 		testcheck.Elapse(10 * time.Second)
-		v.WantPage(http.StatusOK, path, "0 of 1 moved", "behind a message of their FIFO group: 1. Messages in flight: 1.")
+		v.WantPage(http.StatusOK, path, "0 of 1 moved",
+			"The task waits for 1 message that is delayed, or blocked in a FIFO group.",
+			"It does not move the 1 message that is in flight.")
 
 		s.Call("DeleteMessage", object{"QueueUrl": dead, "ReceiptHandle": held["ReceiptHandle"]})
 		s.WantMove(dead, "COMPLETED 1/1", teststack.SleepSecond)
@@ -183,9 +186,9 @@ func TestRedriveSaysWhatItLeavesInFlight(t *testing.T) {
 
 		s.StartMove(dead, jobs, 0)
 		testcheck.Elapse(10 * time.Second)
-		v.WantPage(http.StatusOK, "/ui/queues/dead/dead-letters", "The task waits for messages that are delayed")
+		v.WantPage(http.StatusOK, "/ui/queues/dead/dead-letters", "The task waits for 1 message that is delayed")
 		s.WantMove(dead, "COMPLETED 2/2", teststack.SleepSecond)
-		v.WantPage(http.StatusOK, "/ui/queues/dead/dead-letters", "The queue has 1 message in flight. A redrive does not move those.")
+		v.WantPage(http.StatusOK, "/ui/queues/dead/dead-letters", "The queue has 1 message in flight. A redrive does not move messages in flight.")
 	})
 }
 
@@ -226,6 +229,8 @@ func TestSearchCountsEachUnreadableBodyOnce(t *testing.T) {
 		v.WantPage(http.StatusOK, "/ui/queues/q/messages?contains=absent", note, "No message matches")
 		v.WantPage(http.StatusOK, v.RedirectOf("/ui/queues/q/messages/delete?contains=hit"), note)
 		v.WantPage(http.StatusOK, v.RedirectOf("/ui/queues/q/messages/export?contains=hit"), note)
+		second := v.Attribute("/ui/queues/q/messages?contains=hit", `rel="next" href`)
+		v.WantPage(http.StatusOK, "/ui/"+strings.TrimPrefix(second, "./"), note, "41 messages matched.")
 		wantNo(t, v.WantPage(http.StatusOK, "/ui/queues/q/messages?contains=opaque"), "could not read")
 	})
 }
