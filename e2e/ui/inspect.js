@@ -19,6 +19,18 @@
     if (e.getBoundingClientRect().width < 24) faults.push("too narrow for a finger: " + describe(e));
   }
 
+  const canvas = document.createElement("canvas").getContext("2d");
+  for (const e of all("input[placeholder]").filter((e) => e.checkVisibility())) {
+    const { fontSize, fontFamily, paddingLeft, paddingRight } = getComputedStyle(e);
+    canvas.font = `${fontSize} ${fontFamily}`;
+    const room = e.clientWidth - parseFloat(paddingLeft) - parseFloat(paddingRight);
+    if (canvas.measureText(e.placeholder).width > room) faults.push("the placeholder is cut: " + describe(e));
+  }
+  for (const e of all("code").filter((e) => e.textContent.startsWith("sqsgate "))) {
+    const words = [...e.children].filter((word) => getComputedStyle(word).display === "inline-block");
+    if (words.length !== e.textContent.split(" ").length) faults.push("a word of the command can wrap: " + describe(e));
+  }
+
   const labeled = (e) => e.getAttribute("aria-label")?.trim() || document.getElementById(e.getAttribute("aria-labelledby"))?.textContent.trim();
   for (const e of all("input:not([type=hidden]), select, textarea, progress, dialog, nav, [role=img]")) {
     if (!labeled(e) && ![...e.labels ?? []].some((label) => label.textContent.trim())) faults.push("no label: " + describe(e));

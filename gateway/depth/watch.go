@@ -12,6 +12,8 @@ import (
 const (
 	// stallTime is how long the alert SqsgateReaderStalled lets the offset of a pendingPartition stay the same.
 	stallTime = 11 * time.Minute
+	// noticeableStandstill is longer than the time between the commits of a healthy reader that has a backlog.
+	noticeableStandstill = 15 * time.Second
 	// watchedReaders limits the readers of all topics in a Watch.
 	watchedReaders = 10_000
 )
@@ -26,6 +28,12 @@ type Reader struct {
 	catalog.Lag
 	// Stuck is a partition with a backlog for which the reader is not connected, or commits nothing. It is nil if there is none.
 	Stuck *catalog.PartitionLag
+	// Standstills holds, by partition, for how long the measurements have shown the same committed offset. It omits the
+	// partitions that have no backlog, or whose backlog waits for another partition's.
+	Standstills map[int64]time.Duration
+	// Halted is the partition with the longest standstill, if that is noticeable, and otherwise nil. It is known long before
+	// Stuck, but a slow handler can cause it too.
+	Halted *catalog.PartitionLag
 }
 
 // NeedsAttention reports whether the reader is stuck in a partition.
@@ -60,10 +68,27 @@ func (w *Watch) sample(q *catalog.Queue) topicSample {
 func (w *Watch) Of(q *catalog.Queue) (list []Reader) {
 	for _, c := range w.sample(q).readers {
 		if time.Since(c.measured) < depthMaxAge {
-			list = append(list, Reader{Name: c.Name, Lag: c.lag, Stuck: c.stuck()})
+			list = append(list, c.shown())
 		}
 	}
 	return list
+}
+
+func (c *reader) shown() Reader {
+	r := Reader{Name: c.Name, Lag: c.lag, Stuck: c.stuck(), Standstills: make(map[int64]time.Duration)}
+	for _, p := range c.pending { // The longest standstill comes first.
+		r.Standstills[p.id] = c.measured.Sub(p.since).Truncate(time.Second)
+		if r.Halted == nil && r.Standstills[p.id] >= noticeableStandstill {
+			r.Halted = c.partition(p.id)
+		}
+	}
+	return r
+}
+
+// partition returns the lag in a pendingPartition.
+func (c *reader) partition(id int64) *catalog.PartitionLag {
+	i := slices.IndexFunc(c.lag.Partitions, func(l catalog.PartitionLag) bool { return l.ID == id })
+	return &c.lag.Partitions[i]
 }
 
 // stuck returns Reader.Stuck. YDB does not report the time of a commit. For an offset that has not been seen to change, the
@@ -75,7 +100,7 @@ func (c *reader) stuck() *catalog.PartitionLag {
 			unchanged = max(unchanged, p.age)
 		}
 		if !c.lag.HasSession || unchanged >= stallTime {
-			return &c.lag.Partitions[slices.IndexFunc(c.lag.Partitions, func(l catalog.PartitionLag) bool { return l.ID == p.id })]
+			return c.partition(p.id)
 		}
 	}
 	return nil

@@ -24,10 +24,16 @@ const ledgerPage = "/ui/queues/" + ledgerQueue
 func wantAttention(t *testing.T, v *teststack.Browser, reason string) {
 	t.Helper()
 	said := "The reader ledger " + reason
-	for path, mark := range map[string]string{"/ui/": "FIFO Reader ", "/ui/health": said, ledgerPage: said} {
+	wantMarks(t, v, map[string]string{"/ui/": "FIFO Reader ", "/ui/health": said, ledgerPage: said}, reason != "")
+}
+
+// wantMarks checks that each page shows its mark, or that none does.
+func wantMarks(t *testing.T, v *teststack.Browser, marks map[string]string, shown bool) {
+	t.Helper()
+	for path, mark := range marks {
 		text := teststack.PageText(v.WantPage(http.StatusOK, path))
-		if strings.Contains(text, mark) != (reason != "") {
-			t.Errorf("%s shows %.900s, want the reason %q", path, text, reason)
+		if strings.Contains(text, mark) != shown {
+			t.Errorf("%s shows %.900s, want the mark %q: %t", path, text, mark, shown)
 		}
 	}
 }
@@ -91,11 +97,66 @@ func TestConsoleMarksAConnectedReaderByTheAlertsRule(t *testing.T) {
 			}
 			for range 10 {
 				testcheck.Elapse(time.Minute)
-				wantAttention(t, v, "")
+				wantMarks(t, v, map[string]string{"/ui/": "FIFO Reader ", "/ui/health": "The reader ", ledgerPage: "no progress"}, false)
 			}
 			testcheck.Elapse(2 * time.Minute)
 			wantAttention(t, v, "makes no progress")
 			break
+		}
+	})
+}
+
+func TestQueuePageShowsAStandstillBeforeTheAlert(t *testing.T) {
+	t.Parallel()
+	runSplitQueue(t, "", func(t *testing.T, l *splitQueue) {
+		r := l.open(topicclient.ReaderOptions{Consumer: "ledger"})
+		defer closeSDK(t, r)
+		testcheck.Elapse(time.Second)
+		v := l.b.OpenConsole(console.Options{})
+		wantPage := func(want, unwanted string) {
+			t.Helper()
+			if text := teststack.PageText(v.WantPage(http.StatusOK, ledgerPage, want)); strings.Contains(text, unwanted) {
+				t.Errorf("the page shows %q: %s", unwanted, text)
+			}
+		}
+
+		wantPage(" connected Partition 0: ", "no commit")
+		testcheck.Elapse(5 * time.Second)
+		wantPage("at offset 0, no commit for at least 5 s", "not committing")
+		testcheck.Elapse(10 * time.Second)
+		wantPage("The reader ledger has committed nothing in partition 0 for at least 15 s.", " connected ")
+		wantPage("not committing", "no progress")
+
+		// The loop commits the first message when it asks for the second.
+		handled := 0
+		for _, err := range r.Messages(t.Context()) {
+			testcheck.Must(t, err)
+			handled++
+			if handled == 2 {
+				testcheck.Elapse(5 * time.Second)
+				wantPage(" connected Partition 0: ", "committed nothing")
+				break
+			}
+		}
+	})
+}
+
+func TestBannerNamesEachPlaceWithAStoppedReader(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		for _, name := range []string{"invoices", "jobs", "orders"} {
+			s.Send(s.CreateQueue(name, nil), "first", "second")
+			ledger := []*Ydb_Topic.Consumer{{Name: "ledger"}}
+			s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/" + name, AddConsumers: ledger})
+		}
+		s.Call("DeleteQueue", object{"QueueUrl": "invoices"})
+
+		v := s.OpenConsole(console.Options{})
+		v.WantPage(http.StatusOK, "/ui/", "Partition 0: 2 messages, behind by",
+			"Topic API readers need attention in jobs , in orders and in the topic of the deleted queue invoices .")
+		health := v.WantPage(http.StatusOK, "/ui/health", "drop it: sqsgate readers drop invoices ledger")
+		if n := strings.Count(health, "drop it:"); n != 1 {
+			t.Errorf("Health suggests %d drops, want only that for the deleted queue", n)
 		}
 	})
 }
