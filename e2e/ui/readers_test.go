@@ -109,3 +109,37 @@ func TestDialogsLoadTheirFactsWhenTheyOpen(t *testing.T) {
 	b.inspect("delete-changed")
 	b.submit(http.StatusOK, "delete", "confirm", "failed")
 }
+
+func TestDialogsSayWhenTheirFactsFailToLoad(t *testing.T) {
+	t.Parallel()
+	s := serve(t, storage(t)...)
+	s.create("failed", nil)
+	s.create("jobs", object{"RedrivePolicy": redrivePolicy("failed")})
+	b := s.browse()
+	b.allow("htmx:error")
+	b.open(http.StatusOK, "/ui/queues/failed/dead-letters")
+	b.script(`const online = fetch;
+		window.fetch = (...args) => window.outcome?.() ?? online(...args)`)
+
+	for _, outcome := range []string{`Promise.reject(new TypeError("offline"))`, `new Response("", { status: 503 })`} {
+		for _, dialog := range []string{"delete", "purge", "redrive"} {
+			b.script(`window.outcome = () => ` + outcome)
+			b.click("[data-dialog=" + dialog + "]")
+			b.see("#"+dialog+"-facts", "could not be updated, and may be out of date")
+			b.awaitWarnings()
+			if dialog == "redrive" {
+				b.see("#copy-warnings", "The warnings for this destination could not be loaded.")
+				b.inspect("facts-outdated")
+			}
+			b.click("#" + dialog + " [data-close]")
+			b.awaitFrame()
+
+			b.script(`window.outcome = null`)
+			b.click("[data-dialog=" + dialog + "]")
+			b.await(`!document.querySelector(".outdated")`)
+			b.awaitWarnings()
+			b.click("#" + dialog + " [data-close]")
+			b.awaitFrame()
+		}
+	}
+}

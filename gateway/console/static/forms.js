@@ -118,6 +118,24 @@
     (form.querySelector(":invalid") ?? form.querySelector("h2")).focus(); // In a complete form's field, a repeated Enter would submit it.
   });
 
+  // A dialog's facts and the warnings for a destination are loaded again, and must not pass for current if that fails.
+  // A request that a later one has replaced says nothing. Old facts stay, because the server checks their hidden fields.
+  const latestLoads = new WeakMap();
+  htmx.on("htmx:config:request", ({ target, detail: { ctx } }) => {
+    if (target.matches?.("[id$=-facts], #copy-warnings")) latestLoads.set(target, ctx);
+  });
+  htmx.on("htmx:finally:request", ({ target: part, detail: { ctx } }) => {
+    if (latestLoads.get(part) !== ctx || ctx.response?.status === 200) return;
+    const note = element("p", { className: "note bad outdated", role: "status" });
+    if (part.id === "copy-warnings") {
+      note.textContent = "The warnings for this destination could not be loaded.";
+      return part.replaceChildren(note);
+    }
+    note.textContent = "The details below could not be updated, and may be out of date. Open the dialog again to retry.";
+    part.querySelector(".outdated")?.remove();
+    part.prepend(note);
+  });
+
   // The browser asks before it leaves input or an unfinished change. leaving is the form that the next page takes over.
   let leaving = null;
   const hasInput = () => busy() || draftsBeside(leaving).length || htmx.find("#progress, #failure :is(dl, .unsaved)");
