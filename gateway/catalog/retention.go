@@ -19,6 +19,8 @@ import (
 // need is the retention that one queue, SNS topic or subscription requires of its YDB topic.
 type need struct {
 	consumer string
+	// user is the name of the consumer's entry in the catalog.
+	user string
 	// n.unread is how long uncommitted messages must be kept. If the server rejects that, n.least is the acceptable
 	// minimum: at most a day, or all of n.unread if a client has set a MessageRetentionPeriod of more than a day.
 	unread, least time.Duration
@@ -36,6 +38,7 @@ type need struct {
 // needOf returns the retention that an entry with the settings s requires.
 func needOf(e *replica.Entry, s settings) need {
 	n := need{consumer: e.Consumer, unread: s.availability, binding: s.retentionAsked || e.OnOwnTopic()}
+	n.user = e.Name
 	if e.IsSNSTopic() {
 		n.unread = snsTopicAvailability
 		if e.MayCreateTopic() {
@@ -160,11 +163,15 @@ func (p retentionPlan) shortestPeriod() (period time.Duration, reason string) {
 		case !known && !c.GetImportant() && (availability == 0 || mayBeLeftOver):
 			unread = p.period()
 		}
+		consumer := "the consumer " + c.GetName()
+		if known {
+			consumer = "the consumer of " + snsentry.Describe(n.user)
+		}
 		if n.all > period {
-			period, reason = n.all, "the queue or SNS topic with the consumer "+c.GetName()+" asks for that"
+			period, reason = n.all, snsentry.Describe(n.user)+" asks for that"
 		}
 		if unread > period {
-			period, reason = unread, "the consumer "+c.GetName()+" has no availability period, and could lose unread messages"
+			period, reason = unread, consumer+" has no availability period, and could lose unread messages"
 		}
 	}
 	return period, reason

@@ -125,7 +125,7 @@ func TestSaveReportsTheRetentionInEffect(t *testing.T) {
 		if got := problemsOf(v, "/ui/queues/q", "do=attributes&"+topicPeriod+"=5"); !strings.HasSuffix(got, "This shortens the topic's retention from 1 d to 2 h.") {
 			t.Errorf("the question is %q", got)
 		}
-		v.WantPage(http.StatusOK, save("5", "5"), "is 7200, and not 5, because the queue or SNS topic with the consumer billing asks for that.")
+		v.WantPage(http.StatusOK, save("5", "5"), "is 7200, and not 5, because queue q@billing asks for that.")
 		wantNo(t, v.WantPage(http.StatusOK, save("9000", ""), "The attributes were saved."), "But Ydb")
 	})
 }
