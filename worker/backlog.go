@@ -87,18 +87,3 @@ func (w *Worker) extraEnded(ctx context.Context) {
 	w.startLocked(ctx) // A FIFO batch may have waited for this receive.
 	w.changedLocked()
 }
-
-// receiveIfDown makes the one receive of a round (wait.go), and reports whether it has got a message. The poll is
-// short, so that the long polls of healthy Workers come first.
-func (w *Worker) receiveIfDown(ctx, calls context.Context) bool {
-	w.mu.Lock()
-	if !w.waits.isDown() || w.reserved > 0 || w.roomLocked() <= 0 {
-		w.mu.Unlock()
-		return false
-	}
-	w.reserved++
-	w.mu.Unlock()
-
-	got, _ := w.fetch(ctx, calls, request{limit: 1, wait: extraWait, grace: extraGrace, attempt: rand.Text(), rank: 1}) // It logs errors.
-	return got > 0
-}

@@ -37,7 +37,7 @@ func Example() {
 			return worker.Ack()
 		},
 		Concurrency: 4,
-		Logger:      slog.Default(), // without it, errors and panics are not logged
+		Logger:      slog.Default(), // without it, only warnings and errors are logged
 	})
 	if err != nil {
 		fmt.Println(err)

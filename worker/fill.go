@@ -7,7 +7,8 @@ import (
 )
 
 // This file decides which messages share a call. Heads wait in inventory.ready. One that needs a call of its own takes
-// the next free handler. The others wait until they fill a batch, or until one of them is due.
+// the next free handler. The others wait until they fill a batch, or until one of them is due. Messages that have paused
+// are likely to fail again, so they share no batch with new ones.
 
 const (
 	// fifoLull is how long a FIFO batch waits for a further response, if one of its groups has a backlog.
@@ -35,6 +36,7 @@ type filling struct {
 	lastLate time.Time   // when the last late message arrived
 	recent   []string    // the groups of the last late heads in batches
 	survived int         // suspects whose handlers have returned
+	paused   int         // the size of a batch of messages that have paused; see resizePausedBatchesLocked
 	flushed  time.Time   // Messages that were received until then are due.
 	lastCall bool        // The shutdown is running out of time, so all messages are due, and wait for no handler.
 	timer    *time.Timer // starts the batch when it is due; nil if none is filling
@@ -63,11 +65,24 @@ func (d *delivery) isSuspect() bool { return d.message.ReceiveCount >= firstSusp
 // A call that ends the process cannot be divided. But a new Worker follows each crash, so a Worker begins with one
 // suspect in a call, which frees the culprit's neighbors. The backlog of an outage soon fills its batches again.
 func (w *Worker) weightLocked(d *delivery) int {
-	if !d.isSuspect() {
-		return 1
+	perCall := w.shape.limit.messages
+	if d.isSuspect() {
+		perCall = min(perCall, 1+w.filling.survived/survivorsPerSuspect)
 	}
-	suspectsPerCall := 1 + w.filling.survived/survivorsPerSuspect
-	return max(w.shape.limit.messages/suspectsPerCall, 1)
+	if d.paused {
+		perCall = min(perCall, w.filling.paused)
+	}
+	return w.shape.limit.messages / perCall
+}
+
+// resizePausedBatchesLocked applies the result of a call with messages that have paused. While such messages fail, each
+// gets a call of its own, so that the Worker takes only as many as it has handlers. After a repair, the batches soon fill.
+func (w *Worker) resizePausedBatchesLocked(succeeded bool) {
+	if succeeded {
+		w.filling.paused = min(2*w.filling.paused, w.shape.limit.messages)
+	} else {
+		w.filling.paused = 1
+	}
 }
 
 // queued returns how long a FIFO message was in the queue before its first receive, and 0 for other messages.
@@ -123,7 +138,7 @@ func (w *Worker) roomLocked() int {
 		}
 	}
 
-	batches := w.opts.Concurrency - w.active - w.waits.blocked
+	batches := w.opts.Concurrency - w.active
 	byCount := (batches*limit.messages - waiting.messages) / min(w.filling.expected.messages, limit.messages)
 	byBytes := (int64(batches)*int64(limit.bytes) - int64(waiting.bytes)) / int64(w.filling.expected.bytes)
 	return int(min(int64(byCount), byBytes))
@@ -138,14 +153,26 @@ func (w *Worker) takeRunsLocked(ctx context.Context) []run {
 	}
 
 	q := w.state.Load() // Both passes must see the same policy.
-	heads, messages, full := w.measureBatchLocked(q)
-	if wait := w.waitLocked(); !full && wait > 0 {
-		w.filling.timer = time.AfterFunc(wait, func() { w.startAfter(ctx, func() {}) })
-		return nil
+	soonest := w.opts.BulkWait
+	oldestHasPaused := w.ready[0].paused
+	for _, paused := range []bool{oldestHasPaused, !oldestHasPaused} {
+		candidates := slices.DeleteFunc(slices.Clone(w.ready), func(d *delivery) bool { return d.paused != paused })
+		heads, messages, full := w.measureBatchLocked(q, candidates)
+		wait := w.waitLocked(candidates)
+		if heads > 0 && (full || wait <= 0) {
+			return w.takeBatchLocked(q, candidates[:heads], messages)
+		}
+		soonest = min(soonest, wait)
 	}
+	w.filling.timer = time.AfterFunc(soonest, func() { w.startAfter(ctx, func() {}) })
+	return nil
+}
 
-	runs := make([]run, heads)
-	for i, head := range w.ready[:heads] {
+// takeBatchLocked removes heads from the ready messages, and returns their runs, cut to a total of messages.
+// They are the first ready heads of their kind, paused or new.
+func (w *Worker) takeBatchLocked(q *queueState, heads []*delivery, messages int) []run {
+	runs := make([]run, len(heads))
+	for i, head := range heads {
 		r := w.bulkRunLocked(q, head)
 		runs[i] = slices.Clone(r[:min(len(r), messages)])
 		messages -= len(runs[i])
@@ -155,15 +182,18 @@ func (w *Worker) takeRunsLocked(ctx context.Context) []run {
 	}
 	excess := len(w.filling.recent) - 2*maxBusyGroups
 	w.filling.recent = slices.Delete(w.filling.recent, 0, max(excess, 0))
-	w.ready = slices.Delete(w.ready, 0, heads)
+
+	end := slices.Index(w.ready, heads[len(heads)-1]) + 1
+	otherKind := slices.DeleteFunc(w.ready[:end], func(d *delivery) bool { return d.paused == heads[0].paused })
+	w.ready = slices.Delete(w.ready, len(otherKind), end)
 	return runs
 }
 
-// measureBatchLocked returns how many of the ready heads fit into one batch, and how many messages of their runs.
-func (w *Worker) measureBatchLocked(q *queueState) (heads, messages int, full bool) {
+// measureBatchLocked returns how many of the candidates fit into one batch, and how many messages of their runs.
+func (w *Worker) measureBatchLocked(q *queueState, candidates []*delivery) (heads, messages int, full bool) {
 	limit := w.batchLimit()
 	var batch load
-	for _, head := range w.ready {
+	for _, head := range candidates {
 		for _, d := range w.bulkRunLocked(q, head) {
 			larger := batch.plus(d.load(limit))
 			if larger.exceeds(limit) {
@@ -188,10 +218,10 @@ func (w *Worker) bulkRunLocked(q *queueState, head *delivery) run {
 	return r
 }
 
-// waitLocked returns how much longer the ready messages wait for more.
-func (w *Worker) waitLocked() time.Duration {
+// waitLocked returns how much longer the candidates for a batch wait for more.
+func (w *Worker) waitLocked(candidates []*delivery) time.Duration {
 	wait := w.opts.BulkWait
-	for _, d := range w.ready {
+	for _, d := range candidates {
 		wait = min(wait, w.patienceLocked(d)-time.Since(d.received))
 	}
 	return wait

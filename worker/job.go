@@ -3,7 +3,6 @@ package worker
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 )
 
@@ -20,9 +19,11 @@ type job struct {
 	postponed bool                    // the handler is not called, because the first message keeps hanging
 
 	// Guarded by Worker.mu. The goroutine of the job needs it only to change them.
-	runs    []run       // once the handler has returned, without the messages that pause after Wait
+	runs    []run       // from a retry on, only those that are held
 	batch   []*delivery // the messages that the handler gets
 	started time.Time   // of the handler's current call
+	resting bool        // the handler has returned Wait, and is not running
+	held    int         // runs whose pauses the server has rejected
 	stuck   bool        // the handler has outlasted both its time limit and a lease
 }
 
@@ -61,16 +62,14 @@ func (w *Worker) process(ctx, handling context.Context, j *job) {
 	} else {
 		w.handle(handling, j)
 	}
-	w.returned(ctx, j)
 
-	var settling sync.WaitGroup
-	for _, r := range j.runs {
-		settling.Go(func() {
-			w.settle(ctx, r)
-			w.settled(ctx, r)
-		})
+	if slices.ContainsFunc(j.batch, (*delivery).waits) {
+		w.waitOut(ctx, handling, j)
+		w.returned(ctx, j)
+	} else {
+		w.returned(ctx, j)
+		w.settleAll(ctx, j.runs)
 	}
-	settling.Wait()
 	w.finished()
 }
 

@@ -8,7 +8,7 @@ import (
 // Outcome tells the Worker how to settle a message. The zero value is [Unfinished].
 type Outcome struct {
 	kind   kind
-	after  time.Duration // 0 except for RetryAfter
+	after  time.Duration // the delay of RetryAfter, or the longest pause after Wait
 	reason string        // of Wait. An error could make a comparison of outcomes panic.
 }
 
@@ -20,7 +20,7 @@ const (
 	kindRetry
 	kindRetryAfter
 	kindDrop
-	kindWait // is never applied to a message
+	kindWait
 )
 
 func (k kind) String() string {
@@ -54,19 +54,22 @@ func (o Outcome) deletes() bool { return o.kind == kindAck || o.kind == kindDrop
 // Ack deletes the message.
 func Ack() Outcome { return Outcome{kind: kindAck} }
 
-// Wait says that the call has failed, for example because a database is down. The Worker logs reason, keeps the
-// message and the order of its FIFO group, and calls the handler again. That uses up no attempt, and holds up
-// no other group. It also applies after Options.HandlerTimeout, because a dependency can hang.
+// Wait says that the call has failed, for example because a database is down. The Worker logs reason, and the message is
+// tried again after a pause, in the order of its FIFO group. That uses up no attempt, and holds up no other group.
+// It also applies after Options.HandlerTimeout, because a dependency can hang.
 //
-// While other calls succeed, the pauses grow from 0.1 to 10 seconds, and the retries leave half of the handlers to new messages.
-// While all return Wait, the Worker retries one message per second. On sqsgate, it then also receives only one per second.
-// If no call succeeds and it finds none, it gives those that have waited ten seconds back uncounted, for other Workers.
-// In its first hour, a message that fails beside successes is offered to them every five minutes.
+// On sqsgate, the message pauses in the queue, for a time that grows from 0.1 to 8 seconds. Any Worker may then receive it,
+// but new messages go first. Under a redrive policy, pauses do use up attempts in the last quarter of the queue's
+// retention, so that the message becomes a dead letter before it expires.
 //
-// Beyond 2,000 waiting messages or 64 MiB, and on servers that cannot undo a receive, each call whose messages wait counts
-// towards Options.Concurrency. On those servers, a shutdown costs the messages an attempt. A crash always does,
-// and so does the end of a lease, 12 hours after the receive. A waiting message still expires with its queue's retention.
-func Wait(reason error) Outcome { return Outcome{kind: kindWait, reason: fmt.Sprint(reason)} }
+// Other servers cannot pause a message, so it keeps its lease and occupies its handler. There, a shutdown or a crash
+// costs it an attempt, and so does the end of its lease, 12 hours after the receive.
+//
+// Once ten messages in a row have got Wait, over at least two seconds, the Worker assumes an outage. It then tries one
+// message per second, until a call has another outcome.
+func Wait(reason error) Outcome {
+	return Outcome{kind: kindWait, after: maxPause, reason: fmt.Sprint(reason)}
+}
 
 // Retry makes the message visible immediately, by setting its visibility timeout to 0.
 func Retry() Outcome { return Outcome{kind: kindRetry} }

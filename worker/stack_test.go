@@ -166,6 +166,29 @@ func (r *running) expectMetric(name string, want int) {
 	}
 }
 
+// outcomes returns how many messages have had the outcome with that name.
+func (r *running) outcomes(name string) int {
+	r.t.Helper()
+	families, err := r.registry.Gather()
+	testcheck.Must(r.t, err)
+	for _, family := range families {
+		for _, m := range family.GetMetric() {
+			if label := m.GetLabel()[0]; label.GetName() == "outcome" && label.GetValue() == name {
+				return int(m.GetCounter().GetValue())
+			}
+		}
+	}
+	r.t.Fatalf("there is no outcome %s", name)
+	return 0
+}
+
+func (r *running) expectOutcomes(name string, want int) {
+	r.t.Helper()
+	if got := r.outcomes(name); got != want {
+		r.t.Errorf("%d messages have had the outcome %s, want %d", got, name, want)
+	}
+}
+
 // journal records what handlers see, with the time since its creation.
 type journal struct {
 	mu    sync.Mutex

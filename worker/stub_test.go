@@ -37,7 +37,11 @@ type stub struct {
 	deletes  int
 }
 
-const stubURL = "http://stub/q"
+const (
+	stubURL = "http://stub/q"
+	// unknownPrefix makes a receipt handle invalid. The stub does not record changes with it.
+	unknownPrefix = "unknown:"
+)
 
 type received struct {
 	messages []types.Message
@@ -118,6 +122,11 @@ func (c *stub) DeleteMessageBatch(context.Context, *sqs.DeleteMessageBatchInput,
 func (c *stub) ChangeMessageVisibilityBatch(_ context.Context, in *sqs.ChangeMessageVisibilityBatchInput, _ ...func(*sqs.Options)) (*sqs.ChangeMessageVisibilityBatchOutput, error) {
 	out := new(sqs.ChangeMessageVisibilityBatchOutput)
 	for _, e := range in.Entries {
+		if strings.HasPrefix(*e.ReceiptHandle, unknownPrefix) {
+			out.Failed = append(out.Failed, types.BatchResultErrorEntry{Id: e.Id, Code: aws.String("ReceiptHandleIsInvalid")})
+			continue
+		}
+
 		c.mu.Lock()
 		c.changes = append(c.changes, fmt.Sprint(e.VisibilityTimeout, " at ", time.Since(c.begin)))
 		n := len(c.changes)

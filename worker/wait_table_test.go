@@ -11,26 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/sqs"
-
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testsize"
 	"sqsgate/publisher"
 	"sqsgate/worker"
 )
-
-// withoutUndo imitates a server that does not know the prefix "uncounted:".
-type withoutUndo struct{ *sqs.Client }
-
-func (c withoutUndo) ChangeMessageVisibilityBatch(
-	ctx context.Context, in *sqs.ChangeMessageVisibilityBatchInput, options ...func(*sqs.Options),
-) (*sqs.ChangeMessageVisibilityBatchOutput, error) {
-	for i, e := range in.Entries {
-		in.Entries[i].ReceiptHandle = aws.String(strings.Replace(*e.ReceiptHandle, "uncounted:", "unknown:", 1))
-	}
-	return c.Client.ChangeMessageVisibilityBatch(ctx, in, options...)
-}
 
 // sink is a queue with three attempts, and a database whose every error the handler answers with Wait. The messages are
 // numbered, and take turns among the groups.
@@ -44,8 +29,11 @@ type sink struct {
 	// A scenario may change these before it starts a Worker.
 	groups, bulkSize int
 	latency, outage  time.Duration
-	fails            func(n int) bool // whether a call with that message fails now
-	isFiltered       func(n int) bool // whether the handler acknowledges it unseen
+	visibility       time.Duration
+	maxCount         int                       // the highest receive count that a stored message may have
+	delay            func(n int) time.Duration // how much longer a call with that message takes now
+	fails            func(n int) bool          // whether a call with that message fails now
+	isFiltered       func(n int) bool          // whether the handler acknowledges it unseen
 
 	mu          sync.Mutex
 	sent        []time.Duration
@@ -58,6 +46,7 @@ func newSink(s *stack, kind, queue string) *sink {
 	c := &sink{
 		stack: s, kind: kind, url: s.createLimited(queue, 3), server: s.client, begin: time.Now(),
 		groups: 1 << 20, bulkSize: 100, latency: 20 * time.Millisecond, fails: never, isFiltered: never,
+		visibility: 10 * time.Minute, maxCount: 1, delay: func(int) time.Duration { return 0 },
 		outage: 3 * time.Minute, stored: map[int]time.Duration{}, lastOfGroup: map[string]int{},
 	}
 	if kind == "BulkHandler" && queue == "q.fifo" { // An hour takes seconds of CPU time, so only one case has it.
@@ -95,22 +84,26 @@ func (c *sink) trickle(count int, interval, total time.Duration) {
 
 // store fails the whole call if one of its messages fails.
 func (c *sink) store(batch []worker.Message, broken bool) worker.Outcome {
-	testcheck.Sleep(c.latency)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-
 	numbers := make([]int, len(batch))
+	var delay time.Duration
 	for i, m := range batch {
 		numbers[i], _ = strconv.Atoi(m.Body)
-		if !c.isFiltered(numbers[i]) && (broken || c.fails(numbers[i])) {
+		delay = max(delay, c.delay(numbers[i]))
+	}
+	testcheck.Sleep(c.latency + delay)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, n := range numbers {
+		if !c.isFiltered(n) && (broken || c.fails(n)) {
 			return worker.Wait(errDown)
 		}
 	}
 
 	for i, n := range numbers {
 		group := batch[i].GroupID
-		if _, again := c.stored[n]; again || group != "" && n < c.lastOfGroup[group] || batch[i].ReceiveCount != 1 {
-			c.t.Errorf("message %d is repeated or overtaken, or its receive count %d is not 1", n, batch[i].ReceiveCount)
+		if _, again := c.stored[n]; again || group != "" && n < c.lastOfGroup[group] || batch[i].ReceiveCount > c.maxCount {
+			c.t.Errorf("message %d is repeated or overtaken, or its receive count %d is too high", n, batch[i].ReceiveCount)
 		}
 		c.stored[n] = c.now()
 		c.lastOfGroup[group] = n
@@ -120,7 +113,7 @@ func (c *sink) store(batch []worker.Message, broken bool) worker.Outcome {
 
 // start runs an instance. A broken one cannot reach the database.
 func (c *sink) start(broken bool) *running {
-	o := worker.Options{Client: c.server, QueueURL: c.url, Visibility: 10 * time.Minute}
+	o := worker.Options{Client: c.server, QueueURL: c.url, Visibility: c.visibility}
 	handlerKinds[c.kind](&o, func(_ context.Context, batch []worker.Message) worker.Outcome { return c.store(batch, broken) })
 	if o.BulkHandler != nil {
 		o.BulkSize = c.bulkSize
@@ -132,6 +125,18 @@ func (c *sink) start(broken bool) *running {
 func (c *sink) expectStored(repaired, limit time.Duration) {
 	c.t.Helper()
 	testcheck.Sleep(max(repaired-c.now(), 0) + limit)
+	c.checkStored(repaired, limit)
+	c.expect(c.deadLetters(), "0", "0")
+}
+
+func (c *sink) deadLetters() string {
+	name := strings.LastIndexByte(c.url, '/') + 1
+	return c.url[:name] + "dead-" + c.url[name:]
+}
+
+// checkStored is like expectStored, but does not wait, and allows dead letters.
+func (c *sink) checkStored(repaired, limit time.Duration) {
+	c.t.Helper()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -148,9 +153,6 @@ func (c *sink) expectStored(repaired, limit time.Duration) {
 	if missing > 0 || slowest > limit {
 		c.t.Errorf("%d of %d messages are missing, and the slowest took %s, want at most %s", missing, len(c.sent), slowest, limit)
 	}
-
-	name := strings.LastIndexByte(c.url, '/') + 1
-	c.expect(c.url[:name]+"dead-"+c.url[name:], "0", "0")
 }
 
 // restarts replaces one of the instances ten times during an outage.
@@ -221,7 +223,11 @@ var waitScenarios = map[string]func(*sink){
 		c.bulkSize = 500
 		c.badRows(500, 15*time.Second, func(n int) bool { return n == 250 })
 	},
-	"first 40":        func(c *sink) { c.badRows(140, 2*time.Minute, func(n int) bool { return n < 40 }) },
+	"first 40": func(c *sink) { c.badRows(140, 2*time.Minute, func(n int) bool { return n < 40 }) },
+	"first 40 of slow calls": func(c *sink) {
+		c.latency = time.Second
+		c.badRows(140, 2*time.Minute, func(n int) bool { return n < 40 })
+	},
 	"broken instance": (*sink).brokenInstance,
 	"broken instance in a backlog": func(c *sink) {
 		c.latency, c.bulkSize = 2*time.Second, 2
@@ -237,6 +243,13 @@ var waitScenarios = map[string]func(*sink){
 	},
 	"half fail": func(c *sink) { c.unreliable(func() bool { return rand.N(2) == 0 }) },
 	"flaps":     func(c *sink) { c.unreliable(func() bool { return c.now()/(3300*time.Millisecond)%2 == 0 }) },
+
+	"kills":                    (*sink).kills,
+	"shared backlog":           (*sink).sharedBacklog,
+	"5000 fail":                func(c *sink) { c.manyFail(5000, false) },
+	"200 fail after a restart": func(c *sink) { c.manyFail(200, true) },
+	"bad head":                 func(c *sink) { c.badHead(0) },
+	"bad head with deploys":    func(c *sink) { c.badHead(20) },
 }
 
 func forEachSink(t *testing.T, name string, scenario func(*sink)) {
@@ -285,26 +298,24 @@ func TestFailingMessagesAreNamedAndHoldUpNoOthers(t *testing.T) {
 			c.expectStored(0, 15*time.Second)
 
 			logged := r.log.Count("WARN", "fails while others succeed", "message_id", errDown.Error())
-			if logged < 12 || logged > 15 {
-				t.Errorf("%d messages were named, want the 12 of the backlog, and at most the later two and one that has returned", logged)
+			if logged < 12 || logged > 14 {
+				t.Errorf("%d messages were named, want the 12 of the backlog, and at most the later two", logged)
 			}
 			r.expectMetric("failing_messages_total", logged)
 		})
 	}
 }
 
-// Its successes hide that it is broken. Its own long poll may win the message back, so the test only sees it offered.
-func TestInstanceThatFiltersOffersItsMessagesToOthers(t *testing.T) {
+// Its successes hide that it is broken.
+func TestInstanceThatFiltersLeavesItsMessagesToOthers(t *testing.T) {
 	testsize.Slow(t)
 	bubble(t, func(_ *testing.T, s *stack) {
 		c := newSink(s, "Handler", "q")
-		c.isFiltered = func(n int) bool { return n > 0 }
-		r := c.start(true)
-		c.trickle(1, 5*time.Second, 5*time.Minute)
-		r.expectMetric("given_back_total", 1) // That has shown that the server undoes receives.
-
-		c.trickle(1, 5*time.Second, 10*time.Second)
-		r.expectMetric("given_back_total", 2)
+		c.isFiltered = func(n int) bool { return n%10 != 0 }
+		c.start(true)
+		c.start(false)
+		c.trickle(10, 2*time.Second, time.Minute)
+		c.expectStored(0, time.Minute)
 	})
 }
 
@@ -316,22 +327,16 @@ func TestMessagesFlowBesideAThousandThatWait(t *testing.T) {
 		bubbleCase(t, kind, func(_ *testing.T, s *stack) {
 			const hangs, repaired = 4 * time.Minute, 7 * time.Minute
 			c := newSink(s, kind, queue)
-			c.fails = func(n int) bool {
-				if n >= 2000 || n%2 == 0 || c.now() >= repaired {
-					return false
+			c.fails = func(n int) bool { return n < 2000 && n%2 == 1 && c.now() < repaired }
+			c.delay = func(n int) time.Duration {
+				if c.fails(n) && c.now() > hangs {
+					return 10 * time.Second
 				}
-				if c.now() > hangs {
-					c.mu.Unlock()
-					defer c.mu.Lock()
-					testcheck.Sleep(10 * time.Second)
-				}
-				return true
+				return 0
 			}
 			c.add(2000)
-			r := c.start(false)
-			c.trickle(1, 5*time.Second, hangs)
-			r.expectMetric("waiting_messages", 1000)
-			c.trickle(1, 5*time.Second, repaired-hangs)
+			c.start(false)
+			c.trickle(1, 5*time.Second, repaired)
 
 			c.expectStored(repaired, time.Minute)
 			for n := 2020; n < len(c.sent); n++ {
@@ -339,40 +344,6 @@ func TestMessagesFlowBesideAThousandThatWait(t *testing.T) {
 					c.t.Errorf("message %d took %s", n, took)
 				}
 			}
-		})
-	}
-}
-
-// A restart costs each held message an attempt there, and no other Worker can take it over.
-func TestWithoutUndoWorkerHoldsOnlyWhatItsHandlersCould(t *testing.T) {
-	t.Parallel()
-	for kind, most := range map[string]int{"Handler": 10, "BulkHandler": 20} {
-		bubbleCase(t, kind, func(t *testing.T, s *stack) {
-			c := newSink(s, kind, "q")
-			c.server = withoutUndo{s.client}
-			c.bulkSize = 2
-			c.fails = func(int) bool { return c.now() < 30*time.Second }
-			c.add(40)
-			r := c.start(false)
-			testcheck.Sleep(25 * time.Second)
-
-			s.expect(c.url, strconv.Itoa(40-most), strconv.Itoa(most))
-			if r.log.Count("WARN", "limit of waiting messages") == 0 {
-				t.Error("the limit was not logged")
-			}
-			c.expectStored(30*time.Second, 15*time.Second)
-		})
-	}
-}
-
-// These cases need no undo.
-func TestWaitIsHarmlessWithoutUndo(t *testing.T) {
-	testsize.Long(t)
-	t.Parallel()
-	for _, name := range []string{"one of 500", "half fail"} {
-		forEachSink(t, name, func(c *sink) {
-			c.server = withoutUndo{c.client}
-			waitScenarios[name](c)
 		})
 	}
 }

@@ -5,14 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/aws/aws-sdk-go-v2/service/sqs"
-	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/worker"
@@ -91,13 +87,13 @@ func TestOutageCostsNoAttempt(t *testing.T) {
 			t.Errorf("the wait was logged %d times, want every 10 seconds", logged)
 		}
 		r.expectMetric("failing_messages_total", 0)
+		r.expectMetric("waiting_messages", 0)
 
 		db.up.Store(true)
-		testcheck.Sleep(5 * time.Second)
+		testcheck.Sleep(10 * time.Second)
 
 		s.expect(o.QueueURL, "0", "0")
-		r.expectMetric("waiting_messages", 0)
-		r.expectMetric("messages_total", messages)
+		r.expectOutcomes("ack", messages)
 		for g := range groups {
 			got := strings.Fields(db.deliveriesOf(fmt.Sprint("g", g)))
 			if !strings.HasSuffix(o.QueueURL, ".fifo") {
@@ -123,8 +119,8 @@ func TestStopEndsAWaitAndCostsNoReceive(t *testing.T) {
 		if took := time.Since(stopped); took > time.Second {
 			t.Errorf("the stop took %s, want at most the second of a young poll", took)
 		}
+		testcheck.Sleep(2 * time.Second) // for their pauses
 		s.expect(o.QueueURL, "2", "0")
-		r.expectMetric("given_back_total", 2)
 		r.expectMetric("waiting_messages", 0)
 
 		db.up.Store(true)
@@ -136,50 +132,12 @@ func TestStopEndsAWaitAndCostsNoReceive(t *testing.T) {
 	})
 }
 
-func TestWaitEndsWithTheTwelveHoursOfALease(t *testing.T) {
-	stubCase(t, "Handler", func(_ *testing.T, s *stack, c *stub) {
-		c.deliver(1, "a")
-		c.onChange = func(_ int, seconds int32) string { return map[int32]string{0: "ReceiptHandleIsInvalid"}[seconds] }
-		db := new(database)
-		o := worker.Options{Client: c, QueueURL: stubURL, Visibility: 10 * time.Hour}
-		handlerKinds["Handler"](&o, db.store)
-		r := s.run(o)
-
-		testcheck.Sleep(12*time.Hour - 1500*time.Millisecond)
-		r.expectMetric("waiting_messages", 1)
-		testcheck.Sleep(2 * time.Second)
-		r.expectMetric("waiting_messages", 0)
-		r.expectMetric("leases_lost_total", 1)
-	})
-}
-
-// If the Worker gave it back in every lull, it would never become a dead letter. The stub's messages have no send time, so they count as old.
-func TestOldFailingMessageKeepsItsLease(t *testing.T) {
-	stubCase(t, "Handler", func(_ *testing.T, s *stack, c *stub) {
-		r := s.run(worker.Options{Client: c, QueueURL: stubURL, Visibility: time.Hour, Handler: func(_ context.Context, m worker.Message) worker.Outcome {
-			if m.Body == "good" {
-				return worker.Ack()
-			}
-			return worker.Wait(errDown)
-		}})
-		for _, body := range []string{"shows that the server undoes receives", "bad", "good"} {
-			c.deliver(1, body)
-			testcheck.Sleep(2500 * time.Millisecond)
-		}
-		testcheck.Sleep(time.Minute)
-
-		c.expectChanges("0 at 1s")
-		r.expectMetric("waiting_messages", 1)
-		r.expectMetric("failing_messages_total", 1)
-	})
-}
-
-// The undo may have been applied, so a renewal or a counted return could hit the lease of another Worker.
-func TestUnansweredUndoEndsTheHold(t *testing.T) {
+// The pause may have been applied, so a renewal or a counted return could hit the lease of another Worker.
+func TestUnansweredPauseEndsTheLease(t *testing.T) {
 	stubCase(t, "Handler", func(t *testing.T, s *stack, c *stub) {
 		c.deliver(1, "a")
 		c.onChange = func(_ int, seconds int32) string {
-			if seconds != 0 {
+			if seconds != 8 {
 				t.Error("the lease was renewed")
 			}
 			return "InternalError"
@@ -191,37 +149,10 @@ func TestUnansweredUndoEndsTheHold(t *testing.T) {
 		testcheck.Sleep(time.Minute)
 
 		if calls := db.calls.Load(); calls != 1 {
-			t.Errorf("%d calls, want none after the undo has begun", calls)
+			t.Errorf("%d calls, want none after the pause has begun", calls)
 		}
+		r.expectMetric("failed_settlements_total", 1)
 		r.expectMetric("waiting_messages", 0)
-	})
-}
-
-func TestWaitingMessagesAreLimitedInBytes(t *testing.T) {
-	stubCase(t, "Handler", func(t *testing.T, s *stack, c *stub) {
-		const messages, limit = 90, 64
-		large := strings.Repeat("x", 1<<20)
-		r := s.run(worker.Options{Client: c, QueueURL: stubURL, Prefetch: -1, Handler: func(_ context.Context, m worker.Message) worker.Outcome {
-			if m.Body == "good" {
-				return worker.Ack()
-			}
-			return worker.Wait(errDown)
-		}})
-		for i := range messages {
-			c.responses <- received{messages: []types.Message{{MessageId: new(strconv.Itoa(i)), Body: &large}}}
-			if len(c.responses) < 10 {
-				c.deliver(1, "good")
-			}
-			testcheck.Sleep(100 * time.Millisecond)
-		}
-		testcheck.Sleep(2 * time.Second)
-
-		if held := testcheck.MetricSum(t, r.registry, "sqsgate_worker_waiting_messages"); held < limit || held > limit+10 {
-			t.Errorf("%v messages of 1 MiB wait, want %d, and at most one for each handler", held, limit)
-		}
-		if r.log.Count("WARN", "limit of waiting messages", "server_undoes_receives=true") == 0 {
-			t.Error("the limit was not logged")
-		}
 	})
 }
 
@@ -307,38 +238,15 @@ func TestWaitHoldsUpOnlyItsOwnGroupOfABulk(t *testing.T) {
 		if got := calls.deliveriesOf("other"); got != "x1 y1" {
 			t.Errorf("handled %q of the other group, want each message once", got)
 		}
-		if got := calls.deliveriesOf("g"); !strings.HasPrefix(got, "a1 b1 c1 d1 b1 c1 d1 b1") {
-			t.Errorf("handled %q, want the group again from b on", got)
+		if got := calls.deliveriesOf("g"); !strings.HasPrefix(got, "a1 b1 c1 d1 b1 b1 b1") {
+			t.Errorf("handled %q, want b again, and alone", got)
 		}
-		s.expect(url, "2", "1") // The group was given back once, and the Worker has received b again.
+		s.expect(url, "2", "1")
 
 		testcheck.Must(t, r.end())
 		if left := strings.Join(s.drain(url), ""); left != "bcd" {
 			t.Errorf("the queue has %q, want bcd", left)
 		}
-	})
-}
-
-// The lease of the finished message is lost when the waiting ones have already left the group.
-func TestLostLeaseBeforeWaitingMessagesBlocksNothing(t *testing.T) {
-	stubCase(t, "BatchHandler", func(t *testing.T, s *stack, c *stub) {
-		c.onAttributes = fixedAttributes(map[string]string{"FifoQueue": "true"})
-		c.onChange = func(int, int32) string {
-			testcheck.Sleep(time.Until(c.begin.Add(19 * time.Second)))
-			return "ReceiptHandleIsInvalid"
-		}
-		c.deliver(1, "a", "b", "c")
-		r := s.run(worker.Options{
-			Client: c, QueueURL: stubURL + ".fifo", Visibility: 30 * time.Second,
-			BatchHandler: func(context.Context, []worker.Message) (int, worker.Outcome) {
-				testcheck.Sleep(16 * time.Second)
-				return 1, worker.Wait(errDown)
-			},
-		})
-		testcheck.Sleep(17 * time.Second)
-
-		testcheck.Must(t, r.end())
-		r.expectMetric("leases_lost_total", 1)
 	})
 }
 
@@ -361,82 +269,6 @@ func TestRetriedMessagesDoNotProlongAnOutage(t *testing.T) {
 
 		if stored := len(db.messages()); stored != 3 {
 			t.Errorf("%d messages were stored after the repair, want 3", stored)
-		}
-	})
-}
-
-// The waiting messages keep the other handlers idle there.
-func TestWithoutUndoLongJobsResumeInAllHandlers(t *testing.T) {
-	t.Parallel()
-	for prefetch, limit := range map[int]time.Duration{0: 30 * time.Second, 4: 50 * time.Second} {
-		bubbleCase(t, fmt.Sprint("prefetch=", prefetch), func(_ *testing.T, s *stack) {
-			url := s.create("q", nil)
-			s.sendJobs(url, 4+prefetch)
-			db := new(database)
-			o := worker.Options{Client: withoutUndo{s.client}, QueueURL: url, Concurrency: 4, Prefetch: prefetch}
-			o.Handler = func(context.Context, worker.Message) worker.Outcome {
-				if !db.up.Load() {
-					return worker.Wait(errDown)
-				}
-				testcheck.Sleep(20 * time.Second)
-				return worker.Ack()
-			}
-			s.run(o)
-			testcheck.Sleep(3 * time.Second)
-			db.up.Store(true)
-			testcheck.Sleep(limit)
-
-			s.expect(url, "0", "0")
-		})
-	}
-}
-
-// rejectingUndos is a server that has stopped undoing receives once rejects is set, as when an older gateway takes a queue over.
-type rejectingUndos struct {
-	*sqs.Client
-	rejects *atomic.Bool
-}
-
-func (c rejectingUndos) ChangeMessageVisibilityBatch(
-	ctx context.Context, in *sqs.ChangeMessageVisibilityBatchInput, opts ...func(*sqs.Options),
-) (*sqs.ChangeMessageVisibilityBatchOutput, error) {
-	if c.rejects.Load() {
-		return withoutUndo{c.Client}.ChangeMessageVisibilityBatch(ctx, in, opts...)
-	}
-	return c.Client.ChangeMessageVisibilityBatch(ctx, in, opts...)
-}
-
-func TestRejectedUndoLeavesHandlersToNewMessages(t *testing.T) {
-	bubble(t, func(t *testing.T, s *stack) {
-		url := s.create("q", nil)
-		s.sendJobs(url, 20)
-		var rejects atomic.Bool
-		var hanging, most atomic.Int64
-		o := worker.Options{Client: rejectingUndos{s.client, &rejects}, QueueURL: url, Concurrency: 4}
-		o.Handler = func(_ context.Context, m worker.Message) worker.Outcome {
-			if m.Body == "healthy" {
-				return worker.Ack()
-			}
-			if rejects.Load() {
-				most.Store(max(most.Load(), hanging.Add(1)))
-				testcheck.Sleep(5 * time.Second)
-				hanging.Add(-1)
-			}
-			return worker.Wait(errDown)
-		}
-		s.run(o)
-		trickle := func(messages int) {
-			for range messages {
-				s.sendTo(url, "healthy")
-				testcheck.Sleep(2 * time.Second)
-			}
-		}
-		trickle(145)
-		rejects.Store(true)
-		trickle(30)
-
-		if got := most.Load(); got != 2 {
-			t.Errorf("the retries have taken %d of 4 handlers, want half", got)
 		}
 	})
 }
