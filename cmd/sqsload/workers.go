@@ -86,7 +86,8 @@ func (d *demand) judgeGroup() {
 		return
 	}
 	d.lagging = fmt.Sprintf("The busiest group falls behind, and more partitions cannot help. It has one receiver at a time, "+
-		"and the time to process and delete allows about %.1f of its %.1f messages/s.", w.groupRate(w.batch), d.group.Messages)
+		"and the time to process and delete allows about %s of its %s messages/s.",
+		formatRate(w.groupRate(w.batch)), formatRate(d.group.Messages))
 }
 
 // workerAdvice returns paragraphs on the workers that the load needs, some of which may be empty.
@@ -135,8 +136,8 @@ func (d *demand) groupPace() string {
 	case share > workerShare:
 		verdict = "barely keeps up, so its messages will wait"
 	}
-	return fmt.Sprintf("The busiest group %s: it gets %.0f%% of the %.1f messages/s that its one worker at a time can finish.",
-		verdict, 100*share, maxRate)
+	return fmt.Sprintf("The busiest group %s: it gets %.0f%% of the %s messages/s that its one worker at a time can finish.",
+		verdict, 100*share, formatRate(maxRate))
 }
 
 // singleDeletes returns sentences on the rate at which a worker can drain one group if it confirms each message's delete
@@ -147,7 +148,8 @@ func (d *demand) singleDeletes() string {
 	}
 
 	maxRate := d.workers.groupRate(1)
-	text := fmt.Sprintf("With one delete per message, a worker finishes at most about %.1f messages/s of one group.", maxRate)
+	text := fmt.Sprintf("With one delete per message, a worker finishes at most about %s messages/s of one group.",
+		formatRate(maxRate))
 	if d.group.Messages > maxRate && d.group.Messages <= d.workers.groupRate(maxBatch) {
 		text += " The busiest group gets more, so its worker must delete in batches."
 	}
@@ -161,4 +163,12 @@ func (d *demand) slowedWarning() string {
 		return ""
 	}
 	return fmt.Sprintf("Warning: workers may be faster than these figures say, because %s.", w.slowed)
+}
+
+// formatRate keeps one decimal, or three significant digits of the low rates that long work causes.
+func formatRate(perSecond float64) string {
+	if perSecond < 10 {
+		return fmt.Sprintf("%.3g", perSecond)
+	}
+	return fmt.Sprintf("%.1f", perSecond)
 }
