@@ -126,6 +126,9 @@ func TestOtherCommandsNameALackOfCPU(t *testing.T) {
 	if text := changed(4, fillCores).Verdict().String(); strings.Contains(text, cause) {
 		t.Errorf("a run that met its bounds: %q", text)
 	}
+	if text := new(scaleCommand).comparisonWarning([]*report.Run{changed(4)}); text != "" {
+		t.Errorf("a comparison on an idle machine: %q", text)
+	}
 }
 
 func TestStarvedProbeNeedsThrottledSends(t *testing.T) {

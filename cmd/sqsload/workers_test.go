@@ -111,3 +111,24 @@ func TestAdviceCountsStoredBytes(t *testing.T) {
 		t.Errorf("want %q:\n%s", want, text)
 	}
 }
+
+func TestAdviceOmitsWhatItCannotKnow(t *testing.T) {
+	noDeletes := func(r *report.Run) { delete(r.Calls, "delete") }
+	noWork := func(r *report.Run) { r.MessageWork = 0 }
+	noGroups := func(r *report.Run) { r.Groups = 0 }
+	workLong := func(r *report.Run) { r.MessageWork = 1 }
+
+	for name, tc := range map[string]struct {
+		run    *report.Run
+		absent string
+	}{
+		"without deletes":          {changed(4, noDeletes), "worker"},
+		"without the work":         {changed(4, noWork), "keeps up"},
+		"beside the conclusion":    {changed(4, workLong), "one worker at a time"},
+		"without a figure to warn": {changed(4, noWork, noGroups, fillCores), "Warning"},
+	} {
+		if _, text := advise(t, tc.run); strings.Contains(text, tc.absent) {
+			t.Errorf("%s: the output has %q:\n%s", name, tc.absent, text)
+		}
+	}
+}
