@@ -29,6 +29,8 @@ type ReplayPreview struct {
 	Time int64 `json:"time_ms"`
 	// Scanned counts the messages that were read for this page.
 	Scanned int64 `json:"scanned"`
+	// Unreadable counts the bodies that could not be decompressed for the search.
+	Unreadable int64 `json:"unreadable,omitempty"`
 	// Remaining counts the offsets that are left to search.
 	Remaining int64 `json:"remaining"`
 	// Reach is the arrival time of the oldest message that a replay can send, or 0 if there is none. It is set
@@ -55,7 +57,10 @@ type ReplayPreview struct {
 }
 
 func (p *ReplayPreview) progress() progress {
-	return progress{found: p.Matched, time: p.Time, scanned: p.Scanned, remaining: p.Remaining, next: p.NextPageToken}
+	return progress{
+		found: p.Matched, time: p.Time, next: p.NextPageToken,
+		scanned: p.Scanned, unreadable: p.Unreadable, remaining: p.Remaining,
+	}
 }
 
 // Replay is a task that sends deleted messages again.

@@ -78,7 +78,7 @@ func (c *Console) previewReplay(ctx context.Context, r *http.Request, query admi
 	if isSingle(&query) {
 		w.Limit = 1
 	}
-	_, _ = fmt.Sscan(r.URL.Query().Get("scanned"), &w.Scanned) // Empty in the first request.
+	_, _ = fmt.Sscan(r.URL.Query().Get("scanned"), &w.Scanned, &w.Unreadable) // Empty in the first request.
 	fetch := func(query admin.MessageQuery) (*admin.ReplayPreview, error) {
 		return c.opts.Gateway.PreviewReplay(ctx, queue, admin.ReplayRequest{MessageQuery: query})
 	}
@@ -98,9 +98,10 @@ func (c *Console) previewReplay(ctx context.Context, r *http.Request, query admi
 	}
 	s.Found = into.Preview.Total
 	s.Scanned = w.Scanned
+	s.Unreadable = w.Unreadable
 	s.Remaining = w.Remaining
 	if !w.Done {
-		s.More = with(r.URL, "after", w.Query.PageToken, "scanned", fmt.Sprint(w.Scanned))
+		s.More = with(r.URL, "after", w.Query.PageToken, "scanned", fmt.Sprint(w.Scanned, w.Unreadable))
 	}
 	into.Search = s
 	c.recordPeek(r, &query, len(s.Messages))

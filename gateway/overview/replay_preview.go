@@ -59,6 +59,7 @@ func (o *Overview) PreviewReplay(ctx context.Context, name string, r admin.Repla
 	}
 	out.Matched = len(page.Entries)
 	out.Scanned = page.Scanned
+	out.Unreadable = int64(len(page.Unreadable))
 	out.Remaining = page.Remaining
 	out.NextPageToken = count.token()
 	out.Total = count.plan.Count

@@ -195,3 +195,20 @@ func TestReplayRefusesASelectionThatItCannotRecord(t *testing.T) {
 		}
 	})
 }
+
+func TestReplayPreviewCountsUnreadableBodies(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		queue := s.CreateQueue("q", nil)
+		opaque := codec.Record{Codec: 10_001, Data: []byte("opaque")}
+		hits := slices.Repeat([]codec.Record{teststack.TextRecord("hit")}, 1100) // The preview takes two steps.
+		s.WriteRecords("/local/q", 0, "writer", slices.Concat([]codec.Record{opaque}, hits, []codec.Record{opaque})...)
+		s.Call("PurgeQueue", object{"QueueUrl": queue})
+
+		v := s.OpenConsole(console.Options{})
+		text := teststack.PageText(steps(v, v.RedirectOf("/ui/queues/q/messages/replay?contains=hit")))
+		if want := "The search could not read the body of 2 messages"; !strings.Contains(text, want) {
+			t.Errorf("the preview does not say %q: %s", want, text)
+		}
+	})
+}
