@@ -27,7 +27,7 @@ func (s *nodeSet) listOption() sdk.Option {
 	})
 }
 
-// listedNodes returns the nodes of the latest discovery. They are recorded only with BalancerNearestDC.
+// listedNodes returns the nodes of the latest discovery. There are none with BalancerSingle.
 func (s *nodeSet) listedNodes() []trace.EndpointInfo {
 	if listed := s.listed.Load(); listed != nil {
 		return *listed

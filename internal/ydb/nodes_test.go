@@ -88,15 +88,28 @@ type layout struct {
 
 func inVirtualCluster(t *testing.T, test func(t *testing.T, c *virtualCluster)) {
 	t.Helper()
+	inLayout(t, threeNodes(), test)
+}
+
+func threeNodes() layout {
 	l := layout{nodeAt: make(map[uint16]int32)}
 	for id := uint16(1); id <= 3; id++ {
 		l.endpoints = append(l.endpoints, &Ydb_Discovery.EndpointInfo{Address: "127.0.0.1", Port: uint32(firstPort + id), NodeId: uint32(id)})
 		l.nodeAt[firstPort+id] = int32(id)
 	}
-	inLayout(t, l, test)
+	return l
 }
 
 func inLayout(t *testing.T, l layout, test func(t *testing.T, c *virtualCluster)) {
+	t.Helper()
+	whileConnecting(t, l, func(*virtualCluster) {}, func(t *testing.T, c *virtualCluster) {
+		testcheck.Must(t, c.conn.AwaitReady(t.Context(), time.Second))
+		test(t, c)
+	})
+}
+
+// whileConnecting calls prepare before the connection is dialed, and does not wait for the connection.
+func whileConnecting(t *testing.T, l layout, prepare func(*virtualCluster), test func(t *testing.T, c *virtualCluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		c := &virtualCluster{t: t, nodeAt: l.nodeAt}
@@ -113,6 +126,8 @@ func inLayout(t *testing.T, l layout, test func(t *testing.T, c *virtualCluster)
 			t.Cleanup(server.Stop)
 		}
 
+		prepare(c)
+
 		var err error
 		c.conn, err = Dial(t.Context(), Options{DSN: "grpc://127.0.0.1:2000/local", Balancer: l.balancer, Dial: c.dial, Logger: slog.New(slog.NewTextHandler(&c.log, nil))})
 		testcheck.Must(t, err)
@@ -120,7 +135,6 @@ func inLayout(t *testing.T, l layout, test func(t *testing.T, c *virtualCluster)
 			testcheck.Must(t, c.conn.Close(context.Background()))
 			c.reading.Wait()
 		})
-		testcheck.Must(t, c.conn.AwaitReady(t.Context(), time.Second))
 		test(t, c)
 	})
 }
