@@ -98,8 +98,8 @@ func TestCheckReportsCoordinationAndConsumers(t *testing.T) {
 			if strings.Contains(output, optionalFeaturesNote) != (c.status == exitOK) {
 				t.Errorf("the missing features must be called optional exactly if the check passes:\n%s", output)
 			}
-			if n := countPaths(t.Context(), server.Conn).paths; n != 1 {
-				t.Errorf("%d paths are left, want only the state root", n)
+			if n := countPaths(t.Context(), server.Conn).paths; n != 0 {
+				t.Errorf("%d paths are left", n)
 			}
 		})
 	}

@@ -2,16 +2,13 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"path"
 	"strings"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Operations"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
-	"google.golang.org/grpc"
 
 	"sqsgate/internal/ydb"
 )
@@ -59,27 +56,6 @@ func countPaths(ctx context.Context, conn *ydb.Conn) usage {
 		}
 	}
 	return u
-}
-
-// withinQuota runs a schema operation, and retries while the quota is spent and the connection's
-// backoff is short. The check takes up to 22 operations, and a serverless database grants 30 a minute.
-func withinQuota[Request any, Response interface {
-	GetOperation() *Ydb_Operations.Operation
-}](ctx context.Context, call func(context.Context, Request, ...grpc.CallOption) (Response, error), req Request) error {
-	return retryQuota(func() error {
-		resp, err := call(ctx, req)
-		return ydb.Operation(resp.GetOperation(), err, nil)
-	})
-}
-
-// retryQuota repeats a schema operation while the quota is spent and the connection's backoff is short.
-func retryQuota(operation func() error) error {
-	for {
-		err := operation()
-		if !ydb.OverSchemaQuota(err) || errors.Is(err, ydb.ErrBackoff) {
-			return err
-		}
-	}
 }
 
 // print writes the ceilings as YAML comments.
