@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"sqsgate/internal/liblog"
 )
 
 const defaultMaxInFlight = 8
@@ -39,13 +41,14 @@ type Options struct {
 	// MaxInFlight is the maximum number of concurrent requests. The default is 8.
 	MaxInFlight int
 
-	// Logger gets a warning about failures that are retried, at most every ten seconds. nil disables logging.
+	// Logger gets a warning about failures that are retried, at most every ten seconds. The default is
+	// [slog.Default]. To log nothing, pass a logger with [slog.DiscardHandler].
 	Logger *slog.Logger
 }
 
 func (o Options) withDefaults() Options {
 	o.MaxInFlight = cmp.Or(o.MaxInFlight, defaultMaxInFlight)
-	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.Logger = liblog.OrDefault(o.Logger)
 	return o
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
 
 	"sqsgate/codec"
+	"sqsgate/internal/liblog"
 	topicapi "sqsgate/internal/ydb"
 )
 
@@ -52,7 +53,8 @@ type ReaderOptions struct {
 	// A cluster's responses can exceed a share, by up to 20 MiB each. That excess and the uncompressed batches do not count.
 	BufferBytes int64
 
-	// Logger receives warnings about broken sessions, failing handlers and a full buffer. By default, they are discarded.
+	// Logger receives warnings about broken sessions, failing handlers and a full buffer. By default, they go to
+	// [slog.Default].
 	Logger *slog.Logger
 
 	// Positions makes the Reader resume at the positions that the application stores. By default, it resumes at the commits.
@@ -67,7 +69,7 @@ func (o ReaderOptions) withDefaults() ReaderOptions {
 		o.KeepUnread = cmp.Or(o.KeepUnread, 7*24*time.Hour)
 	}
 	o.BufferBytes = cmp.Or(o.BufferBytes, 32<<20)
-	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.Logger = liblog.OrDefault(o.Logger)
 	return o
 }
 

@@ -6,6 +6,8 @@ import (
 	"log/slog"
 
 	"github.com/ydb-platform/ydb-go-sdk/v3"
+
+	"sqsgate/internal/liblog"
 )
 
 // WriterOptions configures a [Writer].
@@ -33,13 +35,13 @@ type WriterOptions struct {
 	MaxSessions int
 
 	// Logger receives the reasons for reconnections, and warnings about throttling and failed asynchronous messages. By
-	// default, they are discarded.
+	// default, only the warnings are logged, to [slog.Default].
 	Logger *slog.Logger
 }
 
 func (o WriterOptions) withDefaults() WriterOptions {
 	o.BufferBytes = cmp.Or(o.BufferBytes, 32<<20)
-	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.Logger = liblog.OrDefault(o.Logger)
 	return o
 }
 

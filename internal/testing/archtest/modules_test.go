@@ -46,7 +46,7 @@ func TestPublisherLinksOnlyTheAWSSDK(t *testing.T) {
 		host, _, _ := strings.Cut(p, "/")
 		standard := !strings.Contains(host, ".") && !within(p, module)
 		sdk := within(p, "github.com/aws/aws-sdk-go-v2") || within(p, "github.com/aws/smithy-go")
-		if !standard && !sdk {
+		if !standard && !sdk && p != module+"/internal/liblog" { // The imports of that package are listed too.
 			t.Errorf("publisher links %s, want only the standard library and the AWS SDK", p)
 		}
 	}

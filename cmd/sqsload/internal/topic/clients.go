@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"path"
 
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
@@ -40,6 +41,7 @@ func (c *Connection) path(queue string) string {
 // Writer starts a writer of package topicclient.
 func (c *Connection) Writer(ctx context.Context, queue, codec string) (load.TopicWriter, error) {
 	options := topicclient.WriterOptions{Driver: c.conn.Driver(), Topic: c.path(queue)}
+	options.Logger = slog.New(slog.DiscardHandler) // Throttling is expected, and the report counts it.
 	switch codec {
 	case "gzip":
 		options.Compression = topicclient.Gzip
