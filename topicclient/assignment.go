@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"sqsgate/internal/retry"
 )
 
@@ -42,13 +44,12 @@ type assignment struct {
 	failures    int // consecutive ones of the handler
 	retryAt     time.Time
 
-	// suspects is the number of messages at the start of queue among which one seems to make the handler fail.
-	suspects int
-	// batchLimit limits the messages of a claim while that one is sought, and after a bad message. It is 0 for no limit.
+	// waitWarnings limits the warnings about those failures. It has a mutex of its own.
+	waitWarnings rate.Sometimes
+
+	// batchLimit limits the messages of a claim. It halves after a failure, doubles after a success, and is 0 for no limit.
 	batchLimit int
-	// mayBeOutage means that the handler's last error was not ErrBadMessage.
-	mayBeOutage bool
-	// badOffset is that of the bad message for which the partition waits, if blocked is set.
+	// badOffset is that of the failing message for which the partition waits, if blocked is set.
 	badOffset int64
 	blocked   bool
 
@@ -118,42 +119,14 @@ func (a *assignment) finish(count int) {
 	a.failures = 0
 	a.blocked = false
 
-	// The batches grow only gradually after a bad message, because bad messages often come together.
-	a.suspects = max(0, a.suspects-count)
 	a.batchLimit *= 2
-	switch {
-	case a.mayBeOutage: // If it was none, the next batch fails, and the search goes on among the suspects.
-		a.batchLimit = 0
-	case a.suspects > 0:
-		a.divide(a.suspects)
-	case a.batchLimit > len(a.queue):
+	if a.batchLimit > len(a.queue) {
 		a.batchLimit = 0
 	}
 }
 
-// noteFailure records that the handler has returned an ordinary error for the first count messages. A repeated one divides
-// the batch, so that the messages before its cause are committed.
-func (a *assignment) noteFailure(count int) {
-	a.mayBeOutage = true
-	if a.suspects > 0 {
-		a.divide(min(count, a.suspects))
-	} else if a.failures > 0 {
-		a.divide(count)
-	}
-	a.pause()
-}
-
-// noteBadMessage records that the handler has reported a bad message among the first count.
-func (a *assignment) noteBadMessage(count int) {
-	a.mayBeOutage = false
-	a.divide(count)
-}
-
-// divide makes the next batch the first half of the messages among which one fails.
-func (a *assignment) divide(suspects int) {
-	a.suspects = suspects
-	a.batchLimit = max(1, suspects/2)
-}
+// halve makes the next batch the first half of the one that has failed, which had count messages.
+func (a *assignment) halve(count int) { a.batchLimit = max(1, count/2) }
 
 // pause delays the next attempt.
 func (a *assignment) pause() {

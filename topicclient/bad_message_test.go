@@ -44,7 +44,7 @@ func TestBadMessagesAreFoundAndSkipped(t *testing.T) {
 		bad      []int
 		maxCalls int64
 	}{
-		"first": {[]int{0}, 15}, "last": {[]int{99}, 10}, "several": {[]int{41, 42, 77}, 36}, "all": {all, 210},
+		"first": {[]int{0}, 15}, "last": {[]int{99}, 15}, "several": {[]int{41, 42, 77}, 36}, "all": {all, 210},
 	} {
 		runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
 			bodies := slices.Repeat([]string{"good"}, count)
@@ -97,7 +97,7 @@ func TestPartitionWaitsAtABadMessageThatIsNotSkipped(t *testing.T) {
 			if s := r.Stats(); committed != 5 || s.Blocked != 2 || s.BlockedPartition != 1 || s.BlockedOffset != 5 || calls.Load() > 40 {
 				t.Errorf("got the commit %d, %d calls, and the statistics %+v", committed, calls.Load(), s)
 			}
-			if got := log.Count("partition=1"); got == 0 || got != log.Count("the message is bad", "partition=1 offset=5") {
+			if got := log.Count("waits", "partition=1"); got == 0 || got > 6 || got != log.Count("waits", "partition=1 offset=5") {
 				t.Errorf("got the log %s", log)
 			}
 			registry := prometheus.NewPedanticRegistry()
@@ -144,7 +144,7 @@ func TestRepeatedErrorCommitsTheMessagesBeforeItsCause(t *testing.T) {
 				testcheck.Elapse(wait)
 				committed, err := topicapi.Committed(t.Context(), e.Conn.Topics(), eventsTopic, "analytics", 0)
 				testcheck.Must(t, err)
-				if s := r.Stats(); committed != int64(bad) || s.Skipped != 0 || s.Failures > 50 {
+				if s := r.Stats(); committed != int64(bad) || s.Skipped != 0 || s.Blocked != 1 || s.Failures > 60 {
 					t.Errorf("after %v, got the commit %d, want %d; the statistics are %+v", wait, committed, bad, s)
 				}
 			}
@@ -159,7 +159,7 @@ func TestRepeatedErrorCommitsTheMessagesBeforeItsCause(t *testing.T) {
 	}
 }
 
-func TestBatchesAreFullAgainAfterAnOutage(t *testing.T) {
+func TestBatchesHalveAfterAFailureAndDoubleAfterASuccess(t *testing.T) {
 	t.Parallel()
 	runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
 		var failures atomic.Int64
@@ -179,9 +179,9 @@ func TestBatchesAreFullAgainAfterAnOutage(t *testing.T) {
 			failures int64
 			want     []int
 		}{
-			{6, []int{8, 8, 4, 2, 1, 1, 1, 8, 8, 7}},
-			{1, []int{8, 8, 8, 8}},
-			{2, []int{8, 8, 4, 8, 8, 4}},
+			{6, []int{8, 4, 2, 1, 1, 1, 1, 2, 4, 8, 8, 1}},
+			{1, []int{8, 4, 8, 8, 4}},
+			{2, []int{8, 4, 2, 4, 8, 8, 2}},
 		} {
 			failures.Store(c.failures)
 			e.fill(1, 24, 1)
@@ -193,6 +193,29 @@ func TestBatchesAreFullAgainAfterAnOutage(t *testing.T) {
 			if !slices.Equal(got, c.want) {
 				t.Errorf("with %d failures, the batches have %v messages, want %v", c.failures, got, c.want)
 			}
+		}
+	})
+}
+
+func TestBatchThatFailsByItsSizeIsLoggedAndCausesNoPause(t *testing.T) {
+	t.Parallel()
+	runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
+		e.fill(1, 1000, 1)
+		var done tally
+		logger, log := newLogger()
+		e.consume(e.open(topicclient.ReaderOptions{Logger: logger}), topicclient.ConsumeOptions{
+			Handler: func(_ context.Context, batch []topicclient.Received) error {
+				if len(batch) > 15 {
+					return errors.New("too large")
+				}
+				done.add(batch...)
+				return nil
+			},
+		})
+		testcheck.Elapse(50 * time.Millisecond)
+		done.wantEachOnce(t, 1000)
+		if len(log.Lines()) != 1 || log.Count("failed for a batch", "too large") != 1 {
+			t.Errorf("got the log %s, want one line about a batch", log)
 		}
 	})
 }

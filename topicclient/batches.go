@@ -191,7 +191,7 @@ func (r *Reader) settle(ctx context.Context, b *batch, result batchResult) {
 
 	switch result {
 	case abandoned:
-	case failed, divided, blocked:
+	case divided, blocked:
 		r.counters.failures.Add(1)
 	case skipped:
 		r.counters.skipped.Add(1)

@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"sqsgate/internal/liblog"
 )
 
 // stopTimeout is how long the running handlers may go on after the context of Consume has ended.
@@ -18,13 +20,12 @@ var ErrBadMessage = errors.New("the batch has a bad message")
 
 // ConsumeOptions configures [Reader.Consume].
 type ConsumeOptions struct {
-	// Handler gets a batch of one partition. It is required. If it returns nil, the batch is committed. After an error, it
-	// gets the same messages again, perhaps with later ones, after a pause that grows from 0.1 to 30 seconds. It may keep and
+	// Handler gets a batch of one partition. It is required. If it returns nil, the batch is committed. It may keep and
 	// rearrange the batch, but a retry can have the same bodies, so it must not change those. A panic is not recovered.
 	//
-	// Each repeated error halves the batch, so the messages before the one that fails are committed. After a success, the
-	// batch is full again. An error that matches [ErrBadMessage] halves it at once, without a pause, until the bad message is
-	// alone. No other error skips a message.
+	// After any error, it gets the first half of the batch at once. Each success doubles the size again. If a single message
+	// fails, its partition waits, and Handler gets it again after a pause that grows from 0.1 to 30 seconds. The log and
+	// [Reader.Stats] name that message. The errors are logged, so they should not contain bodies.
 	//
 	// Its context ends 30 seconds after that of Consume, or when the Reader has lost the partition. A handover of the
 	// partition waits for the call, so give the handler's own calls a deadline.
@@ -32,8 +33,7 @@ type ConsumeOptions struct {
 
 	// BadMessage is called for a message for which Handler has returned [ErrBadMessage] in a batch of its own, with that error.
 	// It returns nil to skip the message, typically after it has stored it elsewhere. After an error, Handler gets the
-	// message again. Without BadMessage, the partition waits, and Handler gets the message again and again; the log and
-	// [Reader.Stats] then name it.
+	// message again. Without BadMessage, the partition waits as it does after any other error.
 	BadMessage func(ctx context.Context, m Received, err error) error
 
 	// Undecodable is called instead of Handler for a message that cannot be decoded, with its stored bytes as the body and an
@@ -130,14 +130,18 @@ func (r *Reader) handle(ctx context.Context, c claim, opts *ConsumeOptions, stop
 		result = abandoned
 		return
 	}
-	message := "the handler has failed; its partition waits for a retry"
-	if result == blocked {
-		message = "the message is bad; its partition waits until it is handled or skipped"
+	attrs := []slog.Attr{
+		slog.Int64("partition", c.partition), slog.Int64("offset", b.first.Offset), slog.Int("messages", len(b.messages)),
 	}
-	r.warn(message, slog.Int64("partition", c.partition), slog.Int64("offset", b.first.Offset), slog.Int("messages", len(b.messages)), slog.Any("error", err))
+	attrs = append(attrs, liblog.ErrorAttrs(err)...)
+	if result == divided {
+		r.batchWarnings.Do(func() { r.warn("the handler has failed for a batch; trying its first half", attrs...) })
+	} else {
+		c.waitWarnings.Do(func() { r.warn("the handler has failed for a message; its partition waits", attrs...) })
+	}
 }
 
-// call runs the application's functions for a batch. It returns an error if the partition has to wait.
+// call runs the application's functions for a batch. It returns an error unless the batch can be committed.
 func (o *ConsumeOptions) call(ctx context.Context, b *batch) (batchResult, error) {
 	if len(b.messages) == 0 {
 		return finished, nil
@@ -148,11 +152,9 @@ func (o *ConsumeOptions) call(ctx context.Context, b *batch) (batchResult, error
 		switch {
 		case cause == nil:
 			return finished, nil
-		case !errors.Is(cause, ErrBadMessage) || ctx.Err() != nil:
-			return failed, cause
 		case len(b.messages) > 1:
-			return divided, nil
-		case skip == nil:
+			return divided, cause
+		case skip == nil || !errors.Is(cause, ErrBadMessage) || ctx.Err() != nil:
 			return blocked, cause
 		}
 	}

@@ -59,5 +59,6 @@
 // An open Writer has one goroutine, two more for each session, and one for each partition with asynchronous messages. An
 // unused session ends after five minutes. [Writer.Close] waits for them all. A large call of Write compresses on all
 // CPUs. An open Reader has two for its read session, and one for each partition that waits to start or is being paused.
-// The package changes no process-wide state of other packages, and leaves the driver open.
+// With [Positions], it has one for every partition. The package changes no process-wide state of other
+// packages, and leaves the driver open.
 package topicclient

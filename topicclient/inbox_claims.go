@@ -31,9 +31,8 @@ type batchResult int
 
 const (
 	abandoned batchResult = iota // The application gets it again at once.
-	failed                       // The application gets it, or its first half, again after a pause.
-	divided                      // It has a bad message, so the application gets its first half at once.
-	blocked                      // It is a bad message, which the application gets again after a pause.
+	divided                      // It has failed, so the application gets its first half at once.
+	blocked                      // It is a single message that has failed, which the application gets again after a pause.
 	skipped                      // It is a bad or undecodable message, and is committed.
 	finished                     // It is committed.
 )
@@ -129,14 +128,12 @@ func (in *inbox) settle(b *batch, result batchResult) {
 		case c.lost():
 		case c.positionFailed:
 			c.pause()
-		case result == failed:
-			c.noteFailure(c.used)
 		case result == divided:
-			c.noteBadMessage(c.used)
+			c.halve(c.used)
 		case result == blocked:
 			c.blocked = true
 			c.badOffset = b.first.Offset
-			c.noteBadMessage(c.used)
+			c.halve(c.used)
 			c.pause()
 		case result >= skipped && c.used > 0:
 			c.finish(c.used)

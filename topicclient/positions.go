@@ -7,7 +7,12 @@ import (
 	"log/slog"
 	"slices"
 	"time"
+
+	"sqsgate/internal/retry"
 )
+
+// watchInterval is how often a Reader loads the position of a partition that may have no further message.
+const watchInterval = time.Minute
 
 // ErrPosition means that a stored position does not fit the topic, so that reading on would skip messages. It ends the
 // Reader. The error names the remedy. See [Positions].
@@ -34,8 +39,12 @@ func (p Position) hasTime() bool { return p.WrittenAt.Unix() > 0 }
 // also drops those.
 //
 // The Reader never commits beyond a position. If one is behind the commit, as after a restore of the database, it fails
-// with [ErrPosition]. A partition without a position only logs a warning if all the messages below its commit have been
-// removed, because a new consumer begins like that. A position ahead of the commit wins.
+// with [ErrPosition]. A running Reader notices that within a minute. A position ahead of the commit wins.
+//
+// At its first start, the Reader stores where the consumer begins in each partition. It then stores a position for the
+// partition 2147483647, which does not exist, to record that. From then on, a partition without a position is at offset 0.
+// If the database has no positions at all, and the topic has removed all the messages below the commits, the Reader only
+// logs a warning, because a new consumer begins like that.
 //
 // After a restore of the server, new messages get the offsets of lost ones. The Reader then lowers a position to the first
 // message that was written after WrittenAt, and logs a warning. That relies on the server's clock not being set back.
@@ -43,12 +52,14 @@ func (p Position) hasTime() bool { return p.WrittenAt.Unix() > 0 }
 // The functions are called concurrently, and are retried after an error.
 type Positions struct {
 	// Load sets Next and WrittenAt for the key in p, or leaves them if it has no position. It is called when the Reader gets the
-	// partition, and before each batch. It must see every finished transaction, so it must not read a cache or a lagging replica.
+	// partition, before each batch, and every minute. It must see every finished transaction, so it must not read a cache or a
+	// lagging replica.
 	Load func(ctx context.Context, p *Position) error
 
 	// Store replaces the position from with to, which has the same key and can be lower. It must fail if the stored position
 	// is no longer from, because a Reader that has lost its connection can still be running. It is called after a restore, and
 	// for messages that the application has not handled: skipped ones, copies, and those that have expired or precede StartAt.
+	// The time of to is never before 1970.
 	Store func(ctx context.Context, from, to Position) error
 }
 
@@ -73,13 +84,39 @@ func (r *Reader) loadPosition(ctx context.Context, c *claim) {
 	if err == nil && p.Next > c.stored && !slices.ContainsFunc(c.entries, isLast) { // The call may precede a restore of the server.
 		p, err = r.movePosition(ctx, c.partition, r.fit)
 	}
-	if err == nil && p.Next < c.stored {
-		err = fmt.Errorf("%w: the position of partition %d has fallen from %d to %d, so the database was restored; %s",
-			ErrPosition, c.partition, c.stored, p.Next, r.seekAdvice())
+	if err == nil {
+		err = r.checkNotFallen(p, c.stored)
 	}
 	r.loaded.Store(c.partition, p)
 	c.stored = p.Next
 	r.notePositionError(ctx, c, err)
+}
+
+// watchPosition notices a restore of the application's database, also in a partition that gets no further message. It returns
+// when the assignment ends.
+func (r *Reader) watchPosition(a *assignment) {
+	for r.positions.Load != nil && retry.Wait(a.ctx, watchInterval, nil) {
+		r.inbox.mu.Lock()
+		stored := a.position
+		r.inbox.mu.Unlock()
+
+		p, err := r.load(a.ctx, a.partition, r.topicID)
+		if err == nil {
+			err = r.checkNotFallen(p, stored)
+		}
+		if err != nil && !a.lost() { // After a restore of the server, the next assignment may have lowered the position.
+			r.reportPositionError(a.ctx, a, err)
+		}
+	}
+}
+
+// checkNotFallen compares a position with one that the database is known to have had.
+func (r *Reader) checkNotFallen(p Position, stored int64) error {
+	if p.Next >= stored {
+		return nil
+	}
+	return fmt.Errorf("%w: the position of partition %d has fallen from %d to %d, so the database was restored; %s",
+		ErrPosition, p.Partition, stored, p.Next, r.seekAdvice("oldest"))
 }
 
 // storePosition stores the position of a finished claim, unless the application has done so, as it may not if it has skipped the batch.
@@ -97,19 +134,26 @@ func (r *Reader) storePosition(ctx context.Context, c *claim, skipped bool) {
 	}
 	if c.stored < c.end() && !c.positionFailed {
 		from, to := r.PositionChange(Received{Partition: c.partition, Offset: last.offset, WrittenAt: time.UnixMilli(last.writtenAt)})
-		r.notePositionError(ctx, c, r.positions.Store(ctx, from, to))
+		r.notePositionError(ctx, c, r.store(ctx, from, to))
 	}
 }
 
 func (r *Reader) notePositionError(ctx context.Context, c *claim, err error) {
-	if err == nil {
-		return
+	if err != nil {
+		c.positionFailed = true
+		r.reportPositionError(ctx, c.assignment, err)
 	}
-	c.positionFailed = true
+}
+
+// reportPositionError ends the Reader, or logs an error that a retry can overcome.
+func (r *Reader) reportPositionError(ctx context.Context, a *assignment, err error) {
 	if errors.Is(err, ErrPosition) {
 		r.inbox.end(err)
 	} else if ctx.Err() == nil {
 		r.counters.failures.Add(1)
-		r.warn("cannot load or store a position; its partition waits for a retry", slog.Int64("partition", c.partition), slog.Any("error", err))
+		a.waitWarnings.Do(func() {
+			r.warn("cannot load or store a position; its partition waits for a retry",
+				slog.Int64("partition", a.partition), slog.Any("error", err))
+		})
 	}
 }

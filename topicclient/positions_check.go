@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"sort"
 	"time"
 
 	topicapi "sqsgate/internal/ydb"
@@ -81,6 +80,10 @@ func (r *Reader) startPosition(ctx context.Context, d *topicapi.Description, par
 		return 0, fmt.Errorf("%w: the topic was recreated; leave the positions as they are, and start the reader again", ErrPosition)
 	}
 
+	if err := r.begin(ctx, d); err != nil {
+		return 0, err
+	}
+
 	// An ancestor's own Reader would notice too, but perhaps only after this partition has overtaken its messages.
 	var position Position
 	for _, id := range append(d.Ancestors(partition), partition) {
@@ -105,70 +108,48 @@ func (r *Reader) checkPosition(ctx context.Context, d *topicapi.Description, pos
 		}
 	}
 
-	mayBeNew := position.Next == 0 && p.Committed <= p.Start // YDB can begin a consumer at a partition's start.
-	if position.Next < p.Committed && !mayBeNew {
-		advice := r.seekAdvice()
-		if position.Next < p.Start {
-			advice += fmt.Sprintf(", and then call Follow to go on without the messages below %d, which the topic has removed", p.Start)
-		}
-		return position, fmt.Errorf("%w: partition %d has the position %d, but is finished up to %d; after a restore of the database, %s; "+
-			"after a seek or a skip, or if the reader had no positions, call Follow of package topicclient or pgsink instead", ErrPosition, p.ID, position.Next, p.Committed, advice)
-	}
-	if position.Next >= p.Start {
-		return position, nil
-	}
-
-	isNew := position.Next == 0 && (p.Committed == 0 || r.addedConsumer)
-	if !isNew {
-		r.warn("messages after the stored position have expired", slog.Int64("partition", p.ID), slog.Int64("position", position.Next), slog.Int64("start", p.Start))
-	}
-	if position.Next == 0 && !d.ReadFrom.IsZero() && p.Start < p.End {
-		return position, nil // More messages that precede StartAt may expire, without any loss.
-	}
-	position.Next = p.Start // The server may raise the commit to the start, which must not look like a restore later.
-	return r.fit(ctx, position)
-}
-
-func (r *Reader) seekAdvice() string {
-	return fmt.Sprintf(`stop all readers, leave the positions as they are, and run "sqsgate readers seek %s %s --to oldest"`, r.topic, r.consumer.Name)
-}
-
-// fit gives a position a time if it lacks one, or else lowers it to the first message that was written after its time.
-// Only topicd can be restored, and its write times rise with the offsets.
-func (r *Reader) fit(ctx context.Context, p Position) (Position, error) {
-	if p.Next == 0 {
-		return p, nil
-	}
-	source := topicapi.SourceOf(r.topics, r.topic, p.Partition)
-	end, err := source.End(ctx)
-	read := func(offset int64) (m topicapi.Message, found bool) {
-		if err == nil {
-			m, found, err = source.At(ctx, offset)
-		}
-		return m, found && m.Offset == offset
-	}
-	isLater := func(offset int) bool {
-		m, found := read(int64(offset))
-		return found && m.WriteTime > p.WrittenAt.UnixMilli()
-	}
-
 	switch {
-	case err != nil:
-	case !p.hasTime() && p.Next > end:
-		err = fmt.Errorf("%w: partition %d has the position %d without a time, but ends at %d; if the topic was recreated, delete the positions without a time; "+
-			"after a restore of the server, lower them to the ends that their partitions have in the backup", ErrPosition, p.Partition, p.Next, end)
-	case !p.hasTime():
-		p.WrittenAt = time.Now().Truncate(time.Millisecond) // A removed message is older.
-		if m, found := read(p.Next - 1); found {
-			p.WrittenAt = time.UnixMilli(m.WriteTime)
-		}
-	case p.Next > end || isLater(int(p.Next-1)):
-		p.Next = int64(sort.Search(int(min(p.Next, end)), isLater))
-		if err == nil {
-			r.warn("the server was restored; reading on after the last handled message that it still has", slog.Int64("partition", p.Partition), slog.Int64("position", p.Next))
-		}
+	case position.Next < p.Committed:
+		return position, behindError(p, position.Next, r.restoreAdvice(p, position.Next))
+	case position.Next < p.Start:
+		r.warnOfExpiry(p, position.Next)
+		position.Next = p.Start // The server may raise the commit to the start, which must not look like a restore later.
+		return r.fit(ctx, position)
+	case position.Next > p.Start && p.Committed <= p.Start && !position.WrittenAt.Before(d.ReadFrom):
+		// A consumer that was dropped and added again looks the same as one after a seek, or on a restored server.
+		r.aheadWarnings.Do(func() {
+			r.warn("the consumer is new or at the oldest message, but reading resumes at a stored position; "+
+				"that is right after a restore or a crash; to rebuild a sink, stop it and delete its positions, as Drop of pgsink does",
+				slog.Int64("partition", p.ID), slog.Int64("position", position.Next), slog.Int64("start", p.Start))
+		})
 	}
-	return p, err
+	return position, nil
+}
+
+func (r *Reader) warnOfExpiry(p *topicapi.Partition, position int64) {
+	r.warn("messages after the stored position have expired",
+		slog.Int64("partition", p.ID), slog.Int64("position", position), slog.Int64("start", p.Start))
+}
+
+// behindError describes a position that is behind the commit. advice is the remedy after a restore of the database.
+func behindError(p *topicapi.Partition, position int64, advice string) error {
+	return fmt.Errorf("%w: partition %d has the position %d, but is finished up to %d; after a restore of the database, %s; "+
+		"after a seek or a skip, or if the reader had no positions, call Follow of package topicclient or pgsink instead",
+		ErrPosition, p.ID, position, p.Committed, advice)
+}
+
+// restoreAdvice returns the remedy for a restored position that is behind the commit.
+func (r *Reader) restoreAdvice(p *topicapi.Partition, position int64) string {
+	advice := r.seekAdvice("oldest")
+	if position < p.Start {
+		advice += fmt.Sprintf(", and then call Follow to go on without the messages below %d, which the topic has removed", p.Start)
+	}
+	return advice
+}
+
+func (r *Reader) seekAdvice(to string) string {
+	return fmt.Sprintf(`stop all readers, leave the positions as they are, and run "sqsgate readers seek %s %s --to %s"`,
+		r.topic, r.consumer.Name, to)
 }
 
 // movePosition loads a partition's position, and stores what move makes of it.
@@ -186,10 +167,10 @@ func (r *Reader) movePosition(ctx context.Context, partition int64, move func(co
 	}
 	to, err = move(ctx, to)
 	if err == nil && (to.Next != stored.Next || (to.Next > 0 && !to.WrittenAt.Equal(stored.WrittenAt))) {
-		err = r.positions.Store(ctx, stored, to)
+		err = r.store(ctx, stored, to)
 	}
 	if err == nil && unbound.Next > 0 && r.topicID != "" { // An earlier call may have failed between its two changes.
-		err = r.positions.Store(ctx, unbound, Position{Topic: r.topic, Consumer: r.consumer.Name, Partition: partition})
+		err = r.store(ctx, unbound, Position{Topic: r.topic, Consumer: r.consumer.Name, Partition: partition})
 	}
 	return to, err
 }
@@ -200,4 +181,11 @@ func (r *Reader) load(ctx context.Context, partition int64, topicID string) (Pos
 		return p, fmt.Errorf("loading the position of partition %d: %w", partition, err)
 	}
 	return p, nil
+}
+
+func (r *Reader) store(ctx context.Context, from, to Position) error {
+	if !to.hasTime() {
+		to.WrittenAt = time.Unix(0, 0).UTC() // MySQL rejects Go's zero time.
+	}
+	return r.positions.Store(ctx, from, to)
 }

@@ -76,17 +76,20 @@ func (l *ledger) store(_ context.Context, from, to topicclient.Position) error {
 	if stored := l.positions[keyOf(to)]; stored.Next != from.Next || !stored.WrittenAt.Equal(from.WrittenAt) {
 		return errors.New("the position has changed")
 	}
+	if to.WrittenAt.Unix() < 0 || to.Partition < 0 || to.Partition > math.MaxInt32 { // These are the limits of a table in MySQL.
+		return errors.New("a value does not fit its column")
+	}
 	l.positions[keyOf(to)] = to
 	return nil
 }
 
-// next returns the positions that are not 0, by partition.
+// next returns the positions that are not 0, by partition, without the mark of the first start.
 func (l *ledger) next() map[int64]int64 {
 	l.positionsMu.Lock()
 	defer l.positionsMu.Unlock()
 	next := map[int64]int64{}
 	for _, p := range l.positions {
-		if p.Next > 0 {
+		if p.Next > 0 && p.Partition != math.MaxInt32 {
 			next[p.Partition] = p.Next
 		}
 	}

@@ -41,6 +41,7 @@ func (s *session) prepare(a *assignment) {
 				a.received = a.finished
 				a.prepared = true
 			})
+			s.watchPosition(a)
 			return
 		case errors.Is(err, ErrPosition):
 			s.inbox.end(err)
@@ -78,10 +79,15 @@ func (s *session) findStart(ctx context.Context, partition int64) (start, error)
 // startFrom returns a start without its position.
 func (r *Reader) startFrom(d *topicapi.Description, partition int64) start {
 	readFrom := topicapi.ReadFrom(topicapi.ConsumerOf(d.Topic, r.consumer.Name))
-	if readFrom.Unix() == r.startAt.Unix() { // The consumer stores only seconds.
-		readFrom = r.startAt
+	return start{ancestors: d.Ancestors(partition), readFrom: preciseStartTime(readFrom, r.startAt).UnixMilli()}
+}
+
+// preciseStartTime returns startAt if the consumer's start time, of which the server stores only seconds, comes from it.
+func preciseStartTime(readFrom, startAt time.Time) time.Time {
+	if readFrom.Unix() == startAt.Unix() {
+		return startAt
 	}
-	return start{ancestors: d.Ancestors(partition), readFrom: readFrom.UnixMilli()}
+	return readFrom
 }
 
 // await returns the first new description that satisfies a condition.

@@ -8,10 +8,14 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
+	"golang.org/x/time/rate"
 
 	"sqsgate/codec"
 	topicapi "sqsgate/internal/ydb"
 )
+
+// warningInterval separates the warnings of one kind that a Reader could otherwise log for each batch.
+const warningInterval = 10 * time.Second
 
 // Reader reads, decodes and commits the messages of a topic. Run only one of [Reader.Batches], [Reader.Messages] and
 // [Reader.Consume] at a time. Its other methods are safe for concurrent use.
@@ -31,6 +35,10 @@ type Reader struct {
 	addedConsumer bool
 	topicID       string   // is set only with positions
 	loaded        sync.Map // by partition, the Position before its present batch
+	beginning     beginning
+
+	// These limit the warnings about divided batches, and about positions that are ahead of a new consumer.
+	batchWarnings, aheadWarnings rate.Sometimes
 
 	inbox    *inbox
 	counters readerCounters
@@ -73,6 +81,10 @@ func newReader(opts *ReaderOptions) (*Reader, error) {
 		log:       opts.Logger.With(slog.String("topic", topic), slog.String("consumer", opts.Consumer)),
 		inbox:     newInbox(opts.BufferBytes),
 		stopped:   make(chan struct{}),
+
+		beginning:     beginning{turn: make(chan struct{}, 1), startAt: opts.StartAt},
+		batchWarnings: rate.Sometimes{Interval: warningInterval},
+		aheadWarnings: rate.Sometimes{Interval: warningInterval},
 	}, nil
 }
 

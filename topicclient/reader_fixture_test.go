@@ -105,6 +105,9 @@ func (e events) tryOpen(opts topicclient.ReaderOptions) (*topicclient.Reader, er
 	if opts.Driver == nil {
 		opts.Driver = e.db
 	}
+	if opts.Logger == nil {
+		opts.Logger = slog.New(slog.DiscardHandler)
+	}
 	if opts.Consumer == "" {
 		opts.Consumer = "analytics"
 		opts.AddConsumer = true

@@ -21,8 +21,8 @@ type ReaderStats struct {
 
 	// Partitions is the number of partitions that the Reader has now, without those that are split and finished.
 	Partitions int64
-	// Blocked is the number of partitions that wait at a bad message; see [ErrBadMessage]. If there are any, BlockedPartition
-	// is the lowest of them, and BlockedOffset the offset of its bad message.
+	// Blocked is the number of partitions that wait at a message for which the handler fails. If there are any,
+	// BlockedPartition is the lowest of them, and BlockedOffset the offset of its message.
 	Blocked, BlockedPartition, BlockedOffset int64
 	// BufferedBytes is the memory of the messages that are read ahead; see ReaderOptions.BufferBytes.
 	BufferedBytes int64

@@ -158,6 +158,7 @@ func (s *session) noteResponse(ctx context.Context, response *fromServer) {
 			partition: start.GetPartitionSession().GetPartitionId(),
 			committed: start.GetCommittedOffset(),
 		}
+		a.waitWarnings.Interval = warningInterval
 		if start.GetPartitionOffsets().GetEnd() > a.committed {
 			a.backlogAt = time.Now()
 		}

@@ -91,20 +91,50 @@ func notBefore(t time.Time, visit func(*Message)) func(*Message) {
 // Around calls visit, in order, for the messages in [from, upto) that were written at or after t, and for any older
 // ones in that range that the server sends.
 func (open Source) Around(ctx context.Context, from int64, t time.Time, upto int64, visit func(*Message)) error {
-	if from >= upto {
-		return nil
-	}
-	last, ok, err := open.At(ctx, upto-1)
+	req, ok, err := open.requestSince(ctx, from, t, upto)
 	if err != nil || !ok {
 		return err
 	}
-	since, ok := TimeFilter(&last, t.UnixMilli())
-	if !ok {
-		return nil
+	return open.Each(ctx, req, upto, visit)
+}
+
+// FirstSince returns the offset of the first message in [from, upto) that was written at or after t, or else upto.
+func (open Source) FirstSince(ctx context.Context, from int64, t time.Time, upto int64) (int64, error) {
+	req, ok, err := open.requestSince(ctx, from, t, upto)
+	if err != nil || !ok {
+		return upto, err
 	}
+	req.Credit = min(req.Credit, shortTailBytes)
+	reader, err := open(ctx, req)
+	if err != nil {
+		return upto, err
+	}
+	defer reader.Close()
+
+	first := upto
+	err = reader.Upto(upto, func(m *Message) bool {
+		if m.WriteTime >= t.UnixMilli() {
+			first = m.Offset
+		}
+		return first == upto
+	})
+	return first, err
+}
+
+// requestSince returns the request for the messages in [from, upto) that were written at or after t. ok is false if there
+// can be none.
+func (open Source) requestSince(ctx context.Context, from int64, t time.Time, upto int64) (_ ReadRequest, ok bool, _ error) {
+	if from >= upto {
+		return ReadRequest{}, false, nil
+	}
+	last, ok, err := open.At(ctx, upto-1)
+	if err != nil || !ok {
+		return ReadRequest{}, false, err
+	}
+	since, ok := TimeFilter(&last, t.UnixMilli())
 	// Ask for about as many bytes as the range holds, because messages past its end would also use read quota.
 	credit := min(scanCredit, min(upto-from, scanCredit)*int64(len(last.Data)+scanOverhead))
-	return open.Each(ctx, ReadRequest{Offset: from, Since: time.UnixMilli(since), Credit: credit}, upto, visit)
+	return ReadRequest{Offset: from, Since: time.UnixMilli(since), Credit: credit}, ok, nil
 }
 
 // TimeFilter returns the ReadRequest.Since for reading the messages of a range that were written at or after the

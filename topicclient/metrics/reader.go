@@ -27,7 +27,7 @@ func NewReaderCollector(r *topicclient.Reader) prometheus.Collector {
 		failures:   describe("sqsgate_topicclient_reader_failures_total", "Calls of a handler that have returned an error."),
 		reconnects: describe("sqsgate_topicclient_reader_reconnects_total", "Read sessions after the first."),
 		partitions: describe("sqsgate_topicclient_reader_partitions", "Partitions that the reader has."),
-		blocked:    describe("sqsgate_topicclient_reader_blocked_partitions", "Partitions that wait at a bad message."),
+		blocked:    describe("sqsgate_topicclient_reader_blocked_partitions", "Partitions that wait at a message for which the handler fails."),
 		buffered:   describe("sqsgate_topicclient_reader_buffered_bytes", "Memory of the messages that are read ahead."),
 		lag:        describe("sqsgate_topicclient_reader_lag_seconds", "Age of the oldest unfinished message in the buffer."),
 	}
