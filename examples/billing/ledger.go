@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"log/slog"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -13,19 +12,29 @@ import (
 	"sqsgate/topicclient/pgsink"
 )
 
-// runLedger runs a command of the sink that stores each event exactly once. name is both its table and its consumer.
-func runLedger(ctx context.Context, command, name string, db *pgxpool.Pool, driver *ydb.Driver) error {
-	sink, err := pgsink.New(pgsink.Options{
+// ledger is the sink that stores each event exactly once.
+type ledger struct {
+	name    string // of both its table and its consumer
+	rejects bool   // whether it sets bad events aside, instead of waiting for their repair
+}
+
+// run runs one of the ledger's commands.
+func (l ledger) run(ctx context.Context, command string, db *pgxpool.Pool, driver *ydb.Driver) error {
+	options := pgsink.Options{
 		Pool:   db,
-		Reader: topicclient.ReaderOptions{Driver: driver, Topic: queue, Consumer: name, AddConsumer: true, Logger: slog.Default()},
+		Reader: topicclient.ReaderOptions{Driver: driver, Topic: queue, Consumer: l.name, AddConsumer: true},
 		Handler: func(ctx context.Context, tx pgx.Tx, batch []topicclient.Received) error {
 			var events []string
 			for _, m := range batch {
 				events = append(events, string(m.Body))
 			}
-			return insert(ctx, tx, name, events)
+			return insert(ctx, tx, l.name, events)
 		},
-	})
+	}
+	if l.rejects {
+		options.Reject = pgsink.IsBadRow
+	}
+	sink, err := pgsink.New(options)
 	if err != nil {
 		return err
 	}
@@ -39,6 +48,8 @@ func runLedger(ctx context.Context, command, name string, db *pgxpool.Pool, driv
 		return sink.Follow(ctx)
 	case "rewind":
 		return sink.Rewind(ctx)
+	case "drop":
+		return sink.Drop(ctx)
 	}
 	return sink.Run(ctx)
 }

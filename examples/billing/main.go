@@ -2,10 +2,11 @@
 //
 //	billing produce   sends each line of its input to the queue billing.fifo
 //	billing charges   stores the queue's events in PostgreSQL with package worker
-//	billing ledger    stores them exactly once with package pgsink
+//	billing ledger    stores them exactly once with package pgsink; with -reject, it sets bad events aside
 //	billing retry     stores the ledger's rejected events, after a repair
 //	billing follow    lets the stopped ledger pass the events that an operator has skipped
 //	billing rewind    lets it store events again, after a seek back
+//	billing drop      removes the stopped ledger's consumer, positions and rejects
 //
 // AWS_ENDPOINT_URL names the gateway, and DATABASE_URL names a database with the tables of schema.sql.
 package main
@@ -32,16 +33,18 @@ const queue = "billing.fifo"
 
 func main() {
 	topicAPI := flag.String("ydb", "grpc://127.0.0.1:2136/local", "address and database of the Topic API")
-	ledger := flag.String("ledger", "ledger", "name of the ledger's table and consumer")
+	var l ledger
+	flag.StringVar(&l.name, "ledger", "ledger", "name of the ledger's table and consumer")
+	flag.BoolVar(&l.rejects, "reject", false, "let the ledger set bad events aside, instead of waiting for their repair")
 	flag.Parse()
 
-	if err := run(flag.Arg(0), *topicAPI, *ledger); err != nil {
+	if err := run(flag.Arg(0), *topicAPI, l); err != nil {
 		fmt.Fprintln(os.Stderr, "billing:", err)
 		os.Exit(1)
 	}
 }
 
-func run(command, topicAPI, ledger string) error {
+func run(command, topicAPI string, l ledger) error {
 	switch command {
 	case "produce":
 		client, err := newClient(context.Background())
@@ -49,14 +52,14 @@ func run(command, topicAPI, ledger string) error {
 			return err
 		}
 		return produce(context.Background(), client, os.Stdin)
-	case "charges", "ledger", "retry", "follow", "rewind":
-		return runSink(command, topicAPI, ledger)
+	case "charges", "ledger", "retry", "follow", "rewind", "drop":
+		return runSink(command, topicAPI, l)
 	}
-	return errors.New("the command must be produce, charges, ledger, retry, follow or rewind")
+	return errors.New("the command must be produce, charges, ledger, retry, follow, rewind or drop")
 }
 
 // runSink returns after a signal, once the running batches are stored.
-func runSink(command, topicAPI, ledger string) error {
+func runSink(command, topicAPI string, l ledger) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 
@@ -79,7 +82,7 @@ func runSink(command, topicAPI, ledger string) error {
 		return fmt.Errorf("connecting to the Topic API: %w", err)
 	}
 	defer driver.Close(context.WithoutCancel(ctx))
-	return runLedger(ctx, command, ledger, db, driver)
+	return l.run(ctx, command, db, driver)
 }
 
 func newClient(ctx context.Context) (*sqs.Client, error) {

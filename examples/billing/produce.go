@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -17,7 +16,7 @@ import (
 
 // produce sends each line of input, which is an event in JSON, until the input ends or has an invalid line.
 func produce(ctx context.Context, client *sqs.Client, input io.Reader) error {
-	p, err := publisher.Open(ctx, publisher.Options{Client: client, QueueName: queue, Logger: slog.Default()})
+	p, err := publisher.Open(ctx, publisher.Options{Client: client, QueueName: queue})
 	if err != nil {
 		return err
 	}

@@ -1,5 +1,6 @@
 // Package pgsink stores the messages of a topic in PostgreSQL, each exactly once and in its group's order. It calls one
-// function with a transaction and a batch, and stores the partition's position in that transaction.
+// function with a transaction and a batch, and stores the partition's position in that transaction. If a message fails,
+// its partition waits for the repair, unless [Options] say to reject the message.
 //
 // Any number of sinks and their instances can share the tables of [Schema]. Back them up together with your own tables.
 //

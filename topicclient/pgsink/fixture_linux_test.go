@@ -105,10 +105,11 @@ func (f *fixture) write(topic string, partition int64, bodies ...string) {
 	testserver.Write(f.t, f.Conn, topic, partition, codec.LibraryProgram+"/"+rand.Text(), records...)
 }
 
-// options describes a sink that stores the bodies in the table "events", under its consumer's name.
+// options describes a sink that stores the bodies in the table "events", under its consumer's name. It rejects bad rows.
 func (f *fixture) options(topic, consumer string) pgsink.Options {
 	return pgsink.Options{
 		Pool:   f.pool,
+		Reject: pgsink.IsBadRow,
 		Reader: topicclient.ReaderOptions{Driver: f.db, Topic: topic, Consumer: consumer, AddConsumer: true, Logger: slog.New(slog.NewTextHandler(&f.log, nil))},
 		Handler: func(ctx context.Context, tx pgx.Tx, batch []topicclient.Received) error {
 			var bodies []string

@@ -3,6 +3,7 @@ package pgsink
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -28,15 +29,37 @@ func (s *Sink) Rewind(ctx context.Context) error {
 	return err
 }
 
+// loadPosition gets past the read-only connections that a failover has left in the pool, each of which is closed.
 func (s *Sink) loadPosition(ctx context.Context, p *topicclient.Position) error {
-	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
-	defer cancel()
-	err := s.opts.Pool.QueryRow(ctx, "SELECT next, written_at FROM sqsgate_positions WHERE (topic, topic_id, consumer, partition) = ($1, $2, $3, $4)",
-		p.Topic, p.TopicID, p.Consumer, p.Partition).Scan(&p.Next, &p.WrittenAt)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return nil
+	load := func(ctx context.Context, conn *pgx.Conn) error { return selectPosition(ctx, conn, p) }
+	err := s.withConnection(ctx, load)
+	if !errors.Is(err, errReadOnly) {
+		return err
+	}
+	for left := s.opts.Pool.Stat().IdleConns() + 1; left > 0 && errors.Is(err, errReadOnly); left-- {
+		err = s.withConnection(ctx, load)
 	}
 	return err
+}
+
+// selectPosition does not trust a standby, whose position can differ from that of the primary server.
+func selectPosition(ctx context.Context, conn *pgx.Conn, p *topicclient.Position) error {
+	var readOnly bool
+	var next *int64
+	var writtenAt *time.Time
+	err := conn.QueryRow(ctx, `SELECT current_setting('transaction_read_only')::boolean, next, written_at FROM (SELECT) AS one
+		LEFT JOIN sqsgate_positions ON (topic, topic_id, consumer, partition) = ($1, $2, $3, $4)`,
+		p.Topic, p.TopicID, p.Consumer, p.Partition).Scan(&readOnly, &next, &writtenAt)
+	switch {
+	case err != nil:
+		return err
+	case readOnly:
+		return errReadOnly
+	case next != nil:
+		p.Next = *next
+		p.WrittenAt = *writtenAt
+	}
+	return nil
 }
 
 func (s *Sink) storePosition(ctx context.Context, from, to topicclient.Position) error {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"path"
 	"sync"
@@ -13,30 +12,43 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"sqsgate/internal/liblog"
 	"sqsgate/topicclient"
 )
 
 // Options configures a [Sink]. Pool, Reader and Handler are required.
 type Options struct {
-	// Pool connects to the primary server.
+	// Pool connects to the primary server. The Sink closes a connection that may be the cause of a failure.
 	Pool *pgxpool.Pool
 	// Reader says what to read. The Sink sets its Positions, and also uses its Logger.
 	Reader topicclient.ReaderOptions
 	// Handler stores a batch of one partition in tx, which the Sink commits. It runs for several partitions at once, and can
-	// get a message again after a rollback, so it must not change a body or attributes. If its error matches [IsBadRow] or
-	// [topicclient.ErrBadMessage], the Sink finds the bad message, and puts it into the table sqsgate_rejects. After any other
-	// error, it waits and tries again.
+	// get a message again after a rollback, so it must not change a body or attributes.
+	//
+	// After an error, the Sink halves the batch until the failing message is alone. That message's partition then waits, and
+	// continues in order once the handler succeeds. The log has the error and, as skip_sql, a statement that lets the running
+	// Sink pass that one message without storing it.
+	//
+	// If the error matches [topicclient.ErrBadMessage], the Sink instead rejects the message: it logs it, puts it into the
+	// table sqsgate_rejects, and goes on. So it does with a message that cannot be decoded.
 	Handler func(ctx context.Context, tx pgx.Tx, batch []topicclient.Received) error
+	// Reject reports whether to reject a message for which Handler or the commit has failed with this error. It may be called
+	// concurrently. Later messages overtake a reject, so set it only if their order does not matter. With [IsBadRow], a wrong
+	// constraint rejects healthy messages too. By default, the partition waits.
+	Reject func(error) bool
 	// Batch limits each batch. The defaults are 5,000 messages and 2 MiB, so that a backlog needs few transactions.
 	Batch topicclient.BatchOptions
 	// Timeout limits a transaction, and so the time for which a stalled instance delays its successor. The default is a minute.
 	Timeout time.Duration
-	// Opened gets the Reader of [Sink.Run], for its metrics.
+	// Opened gets the Reader of [Sink.Run], for its metrics. They count the rejects as skipped messages.
 	Opened func(*topicclient.Reader)
 }
 
 // Sink stores the messages of one topic for one consumer. Its methods are safe for concurrent use.
-type Sink struct{ opts Options }
+type Sink struct {
+	opts Options
+	log  *slog.Logger
+}
 
 // New returns a Sink. It connects to nothing.
 func New(opts Options) (*Sink, error) {
@@ -48,12 +60,13 @@ func New(opts Options) (*Sink, error) {
 		opts.Reader.Topic = opts.Reader.Driver.Name() + "/" + opts.Reader.Topic
 	}
 	opts.Reader.Topic = path.Clean(opts.Reader.Topic)
-	opts.Reader.Logger = cmp.Or(opts.Reader.Logger, slog.New(slog.DiscardHandler))
+	opts.Reader.Logger = liblog.OrDefault(opts.Reader.Logger)
 	opts.Reader.Positions = topicclient.Positions{Load: s.loadPosition, Store: s.storePosition}
 	opts.Batch.MaxMessages = cmp.Or(opts.Batch.MaxMessages, 5000)
 	opts.Batch.MaxBytes = cmp.Or(opts.Batch.MaxBytes, 2<<20) // half of what the Reader fetches ahead
 	opts.Timeout = cmp.Or(opts.Timeout, time.Minute)
 	s.opts = opts
+	s.log = opts.Reader.Logger.With(slog.String("topic", opts.Reader.Topic), slog.String("consumer", opts.Reader.Consumer))
 	return s, nil
 }
 
@@ -78,40 +91,15 @@ func (s *Sink) Run(ctx context.Context) error {
 	defer stop()
 	pruning.Go(func() { s.prune(ctx) })
 
+	rejects := rejectLog{log: s.log}
+	defer rejects.flush()
 	reject := func(ctx context.Context, m topicclient.Received, cause error) error {
-		return s.pass(ctx, r, []topicclient.Received{m}, cause)
+		inserted, err := s.reject(ctx, r, m, cause)
+		if inserted {
+			rejects.note(m, cause)
+		}
+		return err
 	}
-	handle := func(ctx context.Context, batch []topicclient.Received) error { return s.pass(ctx, r, batch, nil) }
+	handle := func(ctx context.Context, batch []topicclient.Received) error { return s.handle(ctx, r, batch) }
 	return r.Consume(ctx, topicclient.ConsumeOptions{Handler: handle, BadMessage: reject, Undecodable: reject, Batch: s.opts.Batch})
-}
-
-// pass moves a position beyond a batch, and gives the batch to the handler. With a cause, it rejects the only message instead.
-func (s *Sink) pass(ctx context.Context, r *topicclient.Reader, batch []topicclient.Received, cause error) error {
-	from, to := r.PositionChange(batch[len(batch)-1])
-	return s.transact(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		position, err := movePosition(ctx, tx, from, to) // It comes first, because it locks out other instances.
-		if err == nil {
-			batch, err = withoutRepeats(ctx, tx, position, to, batch)
-		}
-		switch {
-		case err != nil || len(batch) == 0:
-			return err
-		case cause != nil:
-			return insertReject(ctx, tx, to, batch[0], cause)
-		}
-		return s.opts.Handler(ctx, tx, batch)
-	})
-}
-
-// transact runs a transaction. The error for a bad row, which a deferred constraint reports only at the commit, matches
-// ErrBadMessage.
-func (s *Sink) transact(ctx context.Context, work func(context.Context, pgx.Tx) error) error {
-	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
-	defer cancel()
-	begin := fmt.Sprintf("BEGIN; SET LOCAL idle_in_transaction_session_timeout = %d", min(s.opts.Timeout, 24*time.Hour).Milliseconds())
-	err := pgx.BeginTxFunc(ctx, s.opts.Pool, pgx.TxOptions{BeginQuery: begin}, func(tx pgx.Tx) error { return work(ctx, tx) })
-	if IsBadRow(err) {
-		return fmt.Errorf("%w: %w", topicclient.ErrBadMessage, err)
-	}
-	return err
 }

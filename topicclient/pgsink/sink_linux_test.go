@@ -30,19 +30,28 @@ func TestSink(t *testing.T) {
 	testsize.Slow(t)
 	pg := testpostgres.New(t)
 	for name, test := range map[string]func(*testing.T, *fixture){
-		"sinks share a database":     testSinksShareADatabase,
-		"tables by hand":             func(t *testing.T, f *fixture) { testTablesByHand(t, f, pg.URL) },
-		"repeated writes":            testRepeatedWrites,
-		"old keys":                   testOldKeys,
-		"key reused during deletion": testKeyReusedDuringDeletion,
-		"rejects":                    testRejects,
-		"binary names":               testBinaryNames,
-		"no prepared statements":     func(t *testing.T, f *fixture) { testNoPreparedStatements(t, f, pg.URL) },
-		"outage of a table":          testOutageOfATable,
-		"stalled instance":           testStalledInstance,
-		"restore within a batch":     testRestoreWithinABatch,
-		"follow and rewind":          testFollowAndRewind,
-		"position of another schema": testImportedPosition,
+		"sinks share a database":      testSinksShareADatabase,
+		"tables by hand":              func(t *testing.T, f *fixture) { testTablesByHand(t, f, pg.URL) },
+		"repeated writes":             testRepeatedWrites,
+		"old keys":                    testOldKeys,
+		"key reused during deletion":  testKeyReusedDuringDeletion,
+		"rejects":                     testRejects,
+		"binary names":                testBinaryNames,
+		"no prepared statements":      func(t *testing.T, f *fixture) { testNoPreparedStatements(t, f, pg.URL) },
+		"outage of a table":           testOutageOfATable,
+		"stalled instance":            testStalledInstance,
+		"restore within a batch":      testRestoreWithinABatch,
+		"follow and rewind":           testFollowAndRewind,
+		"position of another schema":  testImportedPosition,
+		"wrong migration":             testWrongMigration,
+		"skip statement":              testSkipStatement,
+		"own statements never reject": testOwnStatementsNeverReject,
+		"log of rejects":              testLogOfRejects,
+		"no bodies in the log":        testNoBodiesInTheLog,
+		"reset sequence":              testResetSequence,
+		"widened column":              testWidenedColumn,
+		"read-only connections":       testReadOnlyConnections,
+		"drop":                        testDrop,
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, pg, topicd.Options{})
@@ -64,8 +73,8 @@ func testSinksShareADatabase(t *testing.T, f *fixture) {
 		f.awaitCommits(opts)
 	}
 	f.want("SELECT sink || body FROM events ORDER BY 1", "onea onea oneb onec oned twoa twob")
-	if f.log.Has("PostgreSQL") {
-		t.Errorf("got the log %s, want no failure", &f.log)
+	if f.log.String() != "" {
+		t.Errorf("got the log %s, want none", &f.log)
 	}
 }
 

@@ -21,7 +21,7 @@ var Schema string
 
 // awaitTables returns nil once the tables exist or ctx has ended.
 func (s *Sink) awaitTables(ctx context.Context) error {
-	loop := retry.Loop{Log: s.opts.Reader.Logger, Message: "cannot reach PostgreSQL"}
+	loop := retry.Loop{Log: s.log, Message: "cannot reach PostgreSQL"}
 	for {
 		err := s.transact(ctx, createTables)
 		rejection, ok := errors.AsType[*pgconn.PgError](err)

@@ -100,7 +100,7 @@ var layers = []layer{
 	{"topicclient", []string{"codec/groupid", "codec/limits", "partition", "partition/meter", "partition/sessions", "codec", "internal/clock", "internal/liblog", "internal/repeats", "internal/retry", "internal/ydb"}, "for programs that use the Topic API; no server package imports it"},
 	{"worker/metrics", []string{"worker"}, "keeps Prometheus out of the library"},
 	{"topicclient/metrics", []string{"topicclient"}, "keeps Prometheus out of the library"},
-	{"topicclient/pgsink", []string{"topicclient", "internal/liblog", "internal/repeats", "internal/retry"}, "keeps PostgreSQL out of the library"},
+	{"topicclient/pgsink", []string{"topicclient", "internal/liblog", "internal/retry", "internal/ydb"}, "keeps PostgreSQL out of the library"},
 
 	{"internal/audit", nil, "a leaf"},
 	{"internal/certs", []string{"internal/textfile"}, "reads and reloads certificates"},

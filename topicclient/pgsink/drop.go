@@ -1,0 +1,83 @@
+package pgsink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	topicapi "sqsgate/internal/ydb"
+)
+
+// Drop retires the stopped sink. It deletes its positions, deduplication keys and rejects, and removes its consumer from the
+// topic, which needs the permission to alter the topic. It leaves the tables that the handler writes. A sink that starts
+// with the same name afterwards is a new one.
+//
+// Drop fails while an instance is connected. It is safe to repeat, and also works if the consumer or the topic is gone.
+func (s *Sink) Drop(ctx context.Context) error {
+	if err := s.drop(ctx); err != nil {
+		return fmt.Errorf("pgsink: dropping the sink %q: %w", s.opts.Reader.Consumer, err)
+	}
+	return nil
+}
+
+// drop deletes the rows first. If it is interrupted, a new sink then fails at its positions, and does not inherit the old ones.
+func (s *Sink) drop(ctx context.Context) error {
+	hasConsumer, err := s.findStoppedConsumer(ctx)
+	if err != nil {
+		return err
+	}
+	if err := s.transact(ctx, s.deleteRows); err != nil || !hasConsumer {
+		return err
+	}
+	change := &Ydb_Topic.AlterTopicRequest{Path: s.opts.Reader.Topic, DropConsumers: []string{s.opts.Reader.Consumer}}
+	_, err = topicapi.AlterTopic(ctx, topicapi.Borrow(s.opts.Reader.Driver).Topics(), change)
+	if topicapi.Missing(err) {
+		return nil
+	}
+	return err
+}
+
+// findStoppedConsumer reports whether the topic has the sink's consumer. It fails if that must not be dropped.
+func (s *Sink) findStoppedConsumer(ctx context.Context) (found bool, _ error) {
+	topics := topicapi.Borrow(s.opts.Reader.Driver).Topics()
+	topic, err := topicapi.DescribeSettings(ctx, topics, s.opts.Reader.Topic)
+	if err != nil && !topicapi.Missing(err) {
+		return false, err
+	}
+	consumer := topicapi.ConsumerOf(topic, s.opts.Reader.Consumer)
+	if consumer == nil {
+		return false, nil
+	}
+	if topicapi.IsQueueConsumer(consumer) {
+		return false, errors.New("that is a queue's own consumer")
+	}
+
+	d, err := topicapi.Describe(ctx, topics, topicapi.DescribeRequest{Path: s.opts.Reader.Topic, Consumer: consumer.GetName()})
+	if err != nil {
+		return false, err
+	}
+	if slices.ContainsFunc(d.Partitions, func(p topicapi.Partition) bool { return p.Reader != "" }) {
+		return false, errors.New("it is connected; stop all its instances first")
+	}
+	return true, nil
+}
+
+// deleteRows deletes the sink's rows for every topic that has had the path.
+func (s *Sink) deleteRows(ctx context.Context, tx pgx.Tx) error {
+	if err := createTables(ctx, tx); err != nil {
+		return err
+	}
+	for _, table := range []string{"sqsgate_positions", "sqsgate_rejects"} {
+		_, err := tx.Exec(ctx, "DELETE FROM "+table+" WHERE topic = $1 AND consumer = $2", s.opts.Reader.Topic, s.opts.Reader.Consumer)
+		if err != nil {
+			return err
+		}
+	}
+	_, err := tx.Exec(ctx, `DELETE FROM sqsgate_deduplication d
+		WHERE NOT EXISTS (SELECT FROM sqsgate_positions p WHERE p.id = d.position)`)
+	return err
+}
