@@ -45,8 +45,10 @@ func TestBilling(t *testing.T) {
 			b.surviveFaults(outage)
 			b.restoreDatabase()
 			b.restoreServer()
+			inOldTopic := len(b.sent())
 			b.recreateQueue()
 			b.skipEvent()
+			b.rebuildLedger(len(b.sent()) - inOldTopic)
 		})
 	}
 }
@@ -80,8 +82,11 @@ func (b *billing) surviveFaults(outage time.Duration) {
 
 	stopSending = b.sendSteadily()
 	b.repairAndRedrive()
-	stopSending()
 	b.awaitStored("the redrive", 0)
+	b.migrateWrongly()
+	b.failOver()
+	stopSending()
+	b.awaitStored("the failover", 0)
 	b.finishCharges()
 	b.finishLedgers()
 }
@@ -165,6 +170,42 @@ func (b *billing) repairAndRedrive() {
 			b.t.Errorf("the retry of %s has printed %q, want nine stored events", name, out)
 		}
 	}
+}
+
+// migrateWrongly makes the table of a ledger without the option Reject refuse every event for a while.
+func (b *billing) migrateWrongly() {
+	b.waiting = "audit"
+	for instance := range 2 {
+		b.replace("audit", instance, func(p *proc) { testcheck.Must(b.t, p.stopWithin(time.Minute)) })
+	}
+
+	b.pg.Query("ALTER TABLE audit ADD region text NOT NULL DEFAULT 'eu'; ALTER TABLE audit ALTER region DROP DEFAULT")
+	stored := len(b.arrivals("audit"))
+	b.awaitLog(`its partition waits.*consumer=audit.*23502.*UPDATE sqsgate_positions`)
+	pass(b.t, 3*time.Second)
+	if now, rejected := len(b.arrivals("audit")), b.rejected("audit"); now != stored || len(rejected) > 0 {
+		b.t.Errorf("during the migration, audit has stored %d events and rejected %q, want none", now-stored, rejected)
+	}
+
+	b.pg.Query("ALTER TABLE audit ALTER region SET DEFAULT 'eu'")
+	b.awaitStored("the migration", 100)
+}
+
+// failOver lets the database's name lead to the former primary server, which is read-only, until all sinks have met it.
+func (b *billing) failOver() {
+	b.pg = b.pg.FailOver()
+	for _, name := range billingLedgers {
+		b.awaitLog("consumer=" + name + ".*read-only")
+	}
+	b.awaitLog("ValidateConnect failed: read only connection")
+	b.pgName.redirect(b.pg.Address())
+	b.awaitStored("the new primary", 100)
+}
+
+func (b *billing) awaitLog(pattern string) {
+	b.t.Helper()
+	line := regexp.MustCompile(pattern)
+	testcheck.Eventually(b.t, 2*time.Minute, "a sink logs "+pattern, func() bool { return line.MatchString(b.log.String()) })
 }
 
 // finishCharges stops the worker once the queue is empty, and checks every event.

@@ -16,6 +16,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -52,6 +53,7 @@ type billing struct {
 	t          *testing.T
 	program    string
 	pg         *testpostgres.Server
+	pgName     *relay // leads the sinks to PostgreSQL
 	topicd     *proc
 	topicFlags []string
 	dataDir    string
@@ -60,6 +62,7 @@ type billing struct {
 	log        tail               // of the example's programs
 	sinks      map[string][]*proc // those that run
 	skipped    []string           // the events that an operator has let "ledger" pass
+	waiting    string             // the ledger that starts without the option Reject, if any
 	producer   *proc
 
 	inputMu sync.Mutex // keeps the events in order
@@ -80,6 +83,7 @@ func newBilling(t *testing.T, program string, topicFlags []string) *billing {
 	schema, err := os.ReadFile("../examples/billing/schema.sql")
 	testcheck.Must(t, err)
 	b.pg.Query(string(schema) + recordArrivals)
+	b.pgName = newRelay(t, b.pg.Address())
 
 	b.startServer(ownLoopback() + ":0")
 	t.Cleanup(func() {
@@ -142,8 +146,12 @@ func (b *billing) startBalancer() {
 }
 
 func (b *billing) command(name, ledger string) *exec.Cmd {
-	cmd := exec.Command(b.program, "-ydb", b.fleet.dsn, "-ledger", ledger, name)
-	cmd.Env = append(os.Environ(), "DATABASE_URL="+b.pg.URL, "AWS_ENDPOINT_URL="+b.balancer,
+	database := strings.Replace(b.pg.URL, b.pg.Address(), b.pgName.address, 1)
+	if name == "charges" { // The ledgers must survive a failover without this advice of the page.
+		database += "&target_session_attrs=read-write"
+	}
+	cmd := exec.Command(b.program, "-ydb", b.fleet.dsn, "-ledger", ledger, fmt.Sprint("-reject=", ledger != b.waiting), name)
+	cmd.Env = append(os.Environ(), "DATABASE_URL="+database, "AWS_ENDPOINT_URL="+b.balancer,
 		"AWS_ACCESS_KEY_ID=any", "AWS_SECRET_ACCESS_KEY=any", "AWS_REGION=us-east-1")
 	endWithTests(cmd)
 	return cmd

@@ -149,6 +149,18 @@ func (b *billing) skipEvent() {
 	b.finishLedgers()
 }
 
+// rebuildLedger follows the page. The topic has only the events since the queue was recreated.
+func (b *billing) rebuildLedger(events int) {
+	b.succeed(b.command("drop", "ledger"))
+	b.pg.Query("TRUNCATE ledger")
+	b.startSink("ledger")
+	testcheck.Eventually(b.t, 2*time.Minute, "the ledger is rebuilt", func() bool { return b.pg.Number("SELECT count(*) FROM ledger") >= events })
+	b.stopSink("ledger")
+	if got := b.pg.Number("SELECT count(*) FROM ledger"); got != events {
+		b.t.Errorf("the rebuilt ledger has %d events, want %d", got, events)
+	}
+}
+
 // sendSome returns once the topic has a number of further events, half of them twice. It needs no gateway.
 func (b *billing) sendSome(count int) {
 	r := b.openRelay()

@@ -20,12 +20,12 @@ import (
 type relay struct {
 	t        *testing.T
 	address  string
-	target   string
 	listener *net.TCPListener
 	running  sync.WaitGroup
 	paused   sync.RWMutex // locked while no bytes are passed on
 
 	mu      sync.Mutex
+	target  string
 	clients map[*net.TCPConn][]byte // the first bytes that each client has sent
 	servers []net.Conn
 	refused []byte // see dropCallsOf
@@ -76,6 +76,13 @@ func (r *relay) kill() {
 	r.running.Wait()
 }
 
+// redirect passes new connections to another target, as a changed DNS name does.
+func (r *relay) redirect(target string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.target = target
+}
+
 // pause holds all bytes until resume is called. As for a stopped process, the kernel still acknowledges them.
 func (r *relay) pause() (resume func()) {
 	r.paused.Lock()
@@ -110,7 +117,10 @@ func (r *relay) closeConnections() {
 
 func (r *relay) pass(client *net.TCPConn) {
 	defer func() { _ = client.Close() }() // the test judges by the gateways' responses
-	server, err := new(net.Dialer).DialContext(r.t.Context(), "tcp", r.target)
+	r.mu.Lock()
+	target := r.target
+	r.mu.Unlock()
+	server, err := new(net.Dialer).DialContext(r.t.Context(), "tcp", target)
 	if err != nil {
 		return
 	}

@@ -28,6 +28,7 @@ type Server struct {
 	t          testing.TB
 	programs   string // directory
 	dir        string
+	password   string
 	host, port string
 	log        testcheck.Log
 	process    *exec.Cmd // nil while stopped
@@ -40,13 +41,8 @@ func New(t testing.TB) *Server {
 	if err != nil || len(found) == 0 {
 		t.Skip("it needs PostgreSQL; install it with apt-get install postgresql")
 	}
-	s := &Server{t: t, programs: filepath.Dir(found[len(found)-1])}
-	s.host, s.port, err = net.SplitHostPort(testport.Reserve(t))
-	testcheck.Must(t, err)
-
 	password := rand.Text()
-	s.URL = fmt.Sprintf("postgres://tester:%s@%s:%s/postgres?sslmode=disable", password, s.host, s.port)
-	s.createDirectory()
+	s := newServer(t, filepath.Dir(found[len(found)-1]), password)
 	passwordFile := filepath.Join(s.dir, "password")
 	testcheck.Must(t, os.WriteFile(passwordFile, []byte(password), 0o600))
 	testcheck.Must(t, os.Chmod(passwordFile, 0o644)) // for the server's user, whatever the umask; the directory is private
@@ -55,6 +51,19 @@ func New(t testing.TB) *Server {
 		t.Fatalf("initdb: %v\n%s", err, out)
 	}
 
+	s.Start()
+	return s
+}
+
+// newServer returns a server with an address and an empty directory.
+func newServer(t testing.TB, programs, password string) *Server {
+	s := &Server{t: t, programs: programs, password: password}
+	var err error
+	s.host, s.port, err = net.SplitHostPort(testport.Reserve(t))
+	testcheck.Must(t, err)
+	s.URL = fmt.Sprintf("postgres://tester:%s@%s/postgres?sslmode=disable", password, s.Address())
+	s.createDirectory()
+
 	t.Cleanup(func() {
 		s.Stop()
 		if t.Failed() {
@@ -62,8 +71,29 @@ func New(t testing.TB) *Server {
 			t.Logf("the end of PostgreSQL's log:\n%s", log[max(0, len(log)-4000):])
 		}
 	})
-	s.Start()
 	return s
+}
+
+// Address returns the server's host and port.
+func (s *Server) Address() string { return net.JoinHostPort(s.host, s.port) }
+
+// FailOver crashes the server, and returns a new primary that has all its transactions, as a synchronous standby would. The
+// old server comes back as a standby, so it is read-only. It gets no further changes.
+func (s *Server) FailOver() *Server {
+	s.t.Helper()
+	s.Stop()
+	primary := newServer(s.t, s.programs, s.password)
+	data := filepath.Join(s.dir, "data")
+	if out, err := exec.CommandContext(s.t.Context(), "cp", "-a", data, primary.dir).CombinedOutput(); err != nil {
+		s.t.Fatalf("copying the data: %v\n%s", err, out)
+	}
+	primary.Start()
+
+	signal := filepath.Join(data, "standby.signal")
+	testcheck.Must(s.t, os.WriteFile(signal, nil, 0o600))
+	testcheck.Must(s.t, os.Chmod(signal, 0o644)) // for the server's user
+	s.Start()
+	return primary
 }
 
 func (s *Server) createDirectory() {
