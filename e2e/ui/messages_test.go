@@ -125,7 +125,7 @@ func TestDeadLetters(t *testing.T) {
 	b.see("#messages summary", "job 0 from jobs received 1×")
 
 	b.click("[data-dialog=redrive]")
-	b.see("#redrive", "This moves the 100 messages waiting")
+	b.see("#redrive", "This tries to move the 100 messages waiting")
 	b.inspect("redrive")
 	s.call("DeleteQueue", object{"QueueUrl": "missing"})
 	b.submit(400, "redrive", "destination", "missing")

@@ -94,7 +94,7 @@ func TestDialogsLoadTheirFactsWhenTheyOpen(t *testing.T) {
 
 	s.send("failed", "first", "second", "third")
 	s.receive("failed", 600)
-	look("redrive", "This moves the 2 messages waiting in failed. To move only some, search for them first. It does not move the 1 message in flight.")
+	look("redrive", "This tries to move the 2 messages waiting in failed. To move only some, search for them first. It does not move the 1 message in flight.")
 	b.inspect("redrive-facts")
 	b.click("#redrive [data-close]")
 

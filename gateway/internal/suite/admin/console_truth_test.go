@@ -160,7 +160,7 @@ func TestWaitingRedriveSaysWhy(t *testing.T) {
 		held := s.Receive(dead, object{"MaxNumberOfMessages": 1, "VisibilityTimeout": 600})[0]
 		v := s.OpenConsole(console.Options{})
 		path := "/ui/queues/" + dead + "/dead-letters"
-		v.WantPage(http.StatusOK, path, "This moves the 1 message waiting", "It does not move the 1 message in flight. It waits until",
+		v.WantPage(http.StatusOK, path, "This tries to move the 1 message waiting", "It does not move the 1 message in flight. It waits until",
 			"To include it, release it first.")
 
 		s.StartMove(dead, jobs, 0)
