@@ -147,3 +147,20 @@ func TestDeadLetters(t *testing.T) {
 	b.inspect("redriven")
 	s.expect("GetQueueAttributes", object{"QueueUrl": "jobs", "AttributeNames": []string{"All"}}, `"ApproximateNumberOfMessages":"100"`)
 }
+
+func TestMessageShowsItsPauses(t *testing.T) {
+	t.Parallel()
+	s := serveUpgraded(t, storage(t)...)
+	s.create("q", nil)
+	s.send("q", "invoice")
+	_, rest, _ := strings.Cut(s.call("ReceiveMessage", object{"QueueUrl": "q", "WaitTimeSeconds": 5}), `"ReceiptHandle":"`)
+	handle, _, _ := strings.Cut(rest, `"`)
+	s.call("ChangeMessageVisibility", object{"QueueUrl": "q", "ReceiptHandle": "uncounted:" + handle, "VisibilityTimeout": 600})
+	s.receive("q", 600)
+
+	b := s.browse()
+	b.open(200, "/ui/queues/q/messages?contains=invoice")
+	b.see(".message summary", "received 1× paused 1×")
+	b.see(".message dl", "Pause count 1")
+	b.inspect("paused")
+}

@@ -132,7 +132,7 @@ func TestRankingOfManyDistantPartitionsIsCompleteInTime(t *testing.T) {
 			blockWithReceives(s, url, "stuck", 3)
 
 			v := s.OpenConsole(console.Options{})
-			page := v.WantPage(http.StatusOK, "/ui/queues/q.fifo/messages", "This page has those with the most receives.")
+			page := v.WantPage(http.StatusOK, "/ui/queues/q.fifo/messages", "This page has those with the most receives and pauses.")
 			if rows := blockedRow.FindAllStringSubmatch(page, -1); len(rows) != 10 || rows[0][1] != "stuck" {
 				t.Errorf("%d shards: the page has the groups %q", shards, rows)
 			}
