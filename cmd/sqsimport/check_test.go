@@ -165,6 +165,22 @@ func TestFIFOQueueDoesNotMoveToAStandardQueue(t *testing.T) {
 	}
 }
 
+func TestStandardQueueWithTheFIFOSuffixMovesToAnEmptyServer(t *testing.T) {
+	const name = "feed@c.fifo"
+	from := newServer(t, "")
+	from.create(name, values{"VisibilityTimeout": "7"})
+	from.send(sqs.SendMessageInput{QueueUrl: new(name), MessageBody: new("m1")})
+	to := newServer(t, "")
+
+	configuration, _, err := moveMessages(t.Context(), from, to)
+	testcheck.Must(t, err)
+	to.wantBodies(name, "m1")
+	wantSame(t, "the target", to.describeAll(), from.describeAll())
+	if !strings.Contains(configuration, `FifoQueue: "false"`) {
+		t.Errorf("the configuration declares a FIFO queue:\n%s", configuration)
+	}
+}
+
 func TestReceiveOnlyQueueIsNoTarget(t *testing.T) {
 	const name = "feed@c.fifo"
 	to := newStub(t, &stubQueue{path: "/" + name, attributes: map[string]string{"FifoQueue": "true"}})

@@ -14,16 +14,16 @@ import (
 
 // createAccepted creates a queue, if necessary without the attributes that it can do without. It changes in.
 func (e *endpoint) createAccepted(ctx context.Context, in *sqs.CreateQueueInput, notes *migrate.Notes) (*sqs.CreateQueueOutput, error) {
-	created, err := e.CreateQueue(ctx, in)
+	created, err := e.CreateQueue(ctx, in, asMigration)
 	if isUnknownAttribute(err) && removeExtensions(in.Attributes) { // The target is another kind of server.
 		notes.Notef("queue %q: its Ydb attributes are left out at the target: %.400q", *in.QueueName, reasonOf(err))
-		return e.CreateQueue(ctx, in)
+		return e.CreateQueue(ctx, in, asMigration)
 	}
 
 	// A database allows combinations of speed and retention, and its error need not say which of them is wrong.
 	if speed := in.Attributes[api.AttrPartitionWriteSpeedBytes]; speed != "" && isRejectedSetting(err) {
 		delete(in.Attributes, api.AttrPartitionWriteSpeedBytes)
-		created, err = e.CreateQueue(ctx, in)
+		created, err = e.CreateQueue(ctx, in, asMigration)
 		if err == nil {
 			notes.Notef("queue %q: %s = %s is left out at the target, which rejects it", *in.QueueName, api.AttrPartitionWriteSpeedBytes, speed)
 		}

@@ -67,9 +67,11 @@ func newServerWith(t *testing.T, o gateway.Options) *server {
 	return s
 }
 
+// create creates a queue, which can be a standard queue with a receive-only name.
 func (s *server) create(name string, attributes map[string]string) {
 	s.t.Helper()
-	_, err := s.CreateQueue(s.t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes, Tags: map[string]string{"team": "shop"}})
+	in := &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes, Tags: map[string]string{"team": "shop"}}
+	_, err := s.CreateQueue(s.t.Context(), in, asMigration)
 	testcheck.Must(s.t, err)
 }
 

@@ -11,6 +11,7 @@ import (
 
 // MigrationHeader is the request header with which sqsimport asks for what it needs to move a Topic API writer's
 // messages. If it is not empty, a send may have MaxMigratedAttributes, and each received message has OmittedHeaders.
+// CreateQueue may then also recreate a standard queue that has a receive-only name.
 const MigrationHeader = "X-Sqsgate-Migration"
 
 // MaxMigratedAttributes is the most regular attributes that package codec reads from a record.

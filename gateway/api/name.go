@@ -12,16 +12,22 @@ const (
 )
 
 // IsFIFOName reports whether a queue of this name is always a FIFO queue: its topic's
-// name ends in .fifo. If only its consumer's name does, CreateQueue chooses the type.
+// name ends in .fifo. If only its consumer's name does, see IsReceiveOnlyName.
 func IsFIFOName(name string) bool {
 	topic, _ := SplitName(name)
 	return strings.HasSuffix(topic, fifoSuffix)
 }
 
-// DefaultsToFIFO reports whether a queue of this name is a FIFO queue if no CreateQueue request chooses its type: its
-// topic's name or the consumer that it names ends in .fifo.
+// IsReceiveOnlyName reports whether the consumer in a name ends in .fifo, but its topic does not. A new queue of this name
+// is a receive-only FIFO queue. A stored one can be a standard queue, which keeps its type, also in an export.
+func IsReceiveOnlyName(name string) bool {
+	return strings.HasSuffix(name, fifoSuffix) && !IsFIFOName(name)
+}
+
+// DefaultsToFIFO reports whether a new queue of this name is a FIFO queue: its topic's name or the consumer that it names
+// ends in .fifo.
 func DefaultsToFIFO(name string) bool {
-	return IsFIFOName(name) || strings.HasSuffix(name, fifoSuffix)
+	return IsFIFOName(name) || IsReceiveOnlyName(name)
 }
 
 // SplitName splits an extended name dir/topic@consumer at its last @. The
@@ -32,7 +38,8 @@ func SplitName(name string) (topic, consumer string) {
 }
 
 // CheckNewName checks the name of a queue to create. Names with a / or an @ are
-// this project's extension; all others follow the rules of AWS.
+// this project's extension; all others follow the rules of AWS. A receive-only
+// name passes with either type, because a standard queue may already have it.
 func CheckNewName(name string, fifo bool) error {
 	if name == "" {
 		return Missing("QueueName")

@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
-	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog/internal/keylock"
 	"sqsgate/gateway/catalog/internal/replica"
 	snsentry "sqsgate/internal/sns/entry"
+	"sqsgate/internal/ydb"
 )
 
 // resolver finds the entry for a name, and has the creator complete or adopt it if necessary.
@@ -100,19 +101,72 @@ func (r *resolver) catchUpAndResolve(ctx context.Context, name string) (replica.
 // with Create, after checking the client's permissions.
 func (c *Catalog) AddsConsumers() bool { return c.opts.AutoCreateConsumer }
 
-// getOrAddConsumer is like Get, but obeys Options.AutoCreateConsumer for any caller.
+// HasStandard reports whether the name is that of a standard queue, which may be orphaned.
+func (c *Catalog) HasStandard(ctx context.Context, name string) (bool, error) {
+	if err := c.log.SharedCatchUp(ctx); err != nil {
+		return false, err
+	}
+	if q, found := c.Cached(name); found {
+		return !q.FIFO, nil
+	}
+
+	orphan, err := c.findRestorable(ctx, name)
+	if errors.Is(err, ErrNotFound) {
+		return false, nil
+	}
+	return err == nil && !orphan.FIFO, err
+}
+
+// IsOnlyConsumer reports whether Get would return ErrOnlyConsumer. Unlike Get, it changes nothing, and does not read the
+// rest of the log.
+func (c *Catalog) IsOnlyConsumer(ctx context.Context, name string) (bool, error) {
+	name, topic, consumer, err := c.names.Parse(name)
+	if err != nil || consumer == c.names.Consumer || c.log.Has(name) {
+		return false, err
+	}
+
+	t, err := c.server.Describe(ctx, topic)
+	_, restorable := c.log.Restorable(name, t)
+	return ydb.ConsumerOf(t, consumer) != nil && !restorable, err
+}
+
+// findRestorable returns the orphaned queue of this name that would return with its consumer, or ErrNotFound.
+func (c *Catalog) findRestorable(ctx context.Context, name string) (replica.Orphan, error) {
+	name, topic, _, err := c.names.Parse(name)
+	if err != nil {
+		return replica.Orphan{}, err
+	}
+	if !slices.ContainsFunc(c.log.Orphans(), func(o replica.Orphan) bool { return o.Name == name }) {
+		return replica.Orphan{}, ErrNotFound
+	}
+
+	t, err := c.server.Describe(ctx, topic)
+	if err != nil {
+		return replica.Orphan{}, asUnavailable(err)
+	}
+	orphan, found := c.log.Restorable(name, t)
+	if !found {
+		return replica.Orphan{}, ErrNotFound
+	}
+	return orphan, nil
+}
+
+// getOrAddConsumer is like Get, but with Options.AutoCreateConsumer, it restores a queue whose consumer another
+// application has dropped. It never creates a queue, which may have been deleted.
 func (c *Catalog) getOrAddConsumer(ctx context.Context, name string) (Queue, error) {
 	q, err := c.Get(ctx, name)
 	if !c.AddsConsumers() || snsentry.Is(name) || !errors.Is(err, ErrNotFound) || errors.Is(err, ErrOnlyConsumer) {
 		return q, err
 	}
 
-	needsTopic := func(joins bool) error {
-		if !joins {
-			return ErrNotFound
-		}
-		return nil
+	orphan, err := c.findRestorable(ctx, name)
+	if err != nil {
+		return Queue{}, err
 	}
-	q, _, err = c.Create(ctx, CreateRequest{Name: name, FIFO: api.DefaultsToFIFO(name), Check: needsTopic})
+	stillOrphaned := func(bool) error { // A client may have restored and deleted the queue meanwhile.
+		_, err := c.findRestorable(ctx, name)
+		return err
+	}
+	q, _, err = c.Create(ctx, CreateRequest{Name: name, FIFO: orphan.FIFO, Check: stillOrphaned})
 	return q, err
 }

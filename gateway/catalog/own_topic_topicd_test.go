@@ -286,15 +286,14 @@ func TestTopicThatReplacesARememberedOneIsForeign(t *testing.T) {
 
 func TestOnlyConsumersThatAGatewayAddsAreMarked(t *testing.T) {
 	onProfiles(t, func(t *testing.T, s *server) {
-		c, _ := s.gateway(func(o *catalog.Options) { o.AutoCreateConsumer = true })
+		c, _ := s.gateway(nil)
 		s.createWith(c, "q@first", nil)
 		s.addConsumer("/local/q", "app")
 		s.createWith(c, "q@app", nil)
 		s.createWith(c, "q@joins", nil)
 		s.createWith(c, snsentry.Topic("feed"), attributes{"YdbTopic": "q"})
 		s.createWith(c, "q", nil)
-		_, err := c.SNS().Target(s.ctx(), "q@named")
-		testcheck.Must(t, err)
+		s.createWith(c, "q@named", nil)
 		testcheck.Must(t, s.setting(c, unread, "1209600")())
 
 		consumers := s.describe("/local/q").GetConsumers()

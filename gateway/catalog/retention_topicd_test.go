@@ -231,15 +231,13 @@ func TestRetentionOfOtherConsumersIsNotLowered(t *testing.T) {
 // A queue with default attributes raises the retention of a gateway's topic, however it has got its consumer.
 func TestAdoptedQueueKeepsItsMessages(t *testing.T) {
 	withAndWithoutAvailability(t, func(_ *testing.T, s *server) {
-		c, _ := s.gateway(func(o *catalog.Options) { o.AutoCreateConsumer = true })
+		c, _ := s.gateway(nil)
 		s.createWith(c, "a", attributes{unread: "60", all: "5"})
 		s.createWith(c, "b", attributes{unread: "60", all: "5"})
 		s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/a", AddConsumers: []*Ydb_Topic.Consumer{{Name: "added"}}})
-		s.createWith(c, "a@added", nil)
-		for _, name := range []string{"a@added", "b@automatic"} {
-			q, err := c.SNS().Target(s.ctx(), name)
-			testcheck.Must(s.t, err)
-			s.wantKept(q, fourDays)
+		for _, name := range []string{"a@added", "b@new"} {
+			s.createWith(c, name, nil)
+			s.wantKept(s.lookUp(c, name), fourDays)
 		}
 	})
 }

@@ -55,8 +55,8 @@ func (s SNS) Lifetime() context.Context { return s.running }
 // callers share one request to the server.
 func (s SNS) CatchUp(ctx context.Context) error { return s.log.SharedCatchUp(ctx) }
 
-// Target returns the queue that a subscription delivers to, with the errors of Catalog.Get. It may add a missing
-// consumer, because the subscriber was authorized to create the queue, and an SNS message for a missing queue is lost.
+// Target returns the queue that a subscription delivers to, with the errors of Catalog.Get. It may add the
+// consumer of an orphaned queue again, because an SNS message for a missing queue is lost.
 func (s SNS) Target(ctx context.Context, name string) (Queue, error) { return s.target(ctx, name) }
 
 // Get returns an entry. It asks the server only if the entry is unknown or incomplete.

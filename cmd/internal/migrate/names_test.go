@@ -12,7 +12,7 @@ func TestFifoQueueDecidesTheKind(t *testing.T) {
 	if q := plan.Find("feed@a.fifo"); !q.FIFO || q.DeadLetter != "dead.fifo" {
 		t.Errorf("got %+v, want a FIFO queue with its dead-letter queue", q)
 	}
-	if q := plan.Find("feed@b.fifo"); q.FIFO {
+	if q := plan.Find("feed@b.fifo"); q.FIFO || q.Attributes["FifoQueue"] != "false" {
 		t.Errorf("got %+v, want a standard queue", q)
 	}
 }

@@ -113,6 +113,10 @@ func (p *Plan) admit(name string, attributes map[string]string) *Queue {
 		p.Notef("queue %q: it only receives, because the name of its topic does not end in .fifo", name)
 		q.Attributes[api.AttrFifoQueue] = "true"
 	}
+	if !q.FIFO && api.IsReceiveOnlyName(name) {
+		p.Notef("queue %q: it stays a standard queue, although its name ends in .fifo", name)
+		q.Attributes[api.AttrFifoQueue] = "false"
+	}
 
 	p.Queues = append(p.Queues, q)
 	return q

@@ -84,7 +84,8 @@ func TestIgnoredRedrivePolicyIsReported(t *testing.T) {
 		}
 
 		const target = "dead@c.fifo" // A FIFO queue of this name is receive-only.
-		url := s.CreateQueue(target, nil)
+		s.StoreQueue(target)
+		url := s.QueueURL(target)
 		s.CreateQueue("jobs", teststack.RedriveTo(target))
 		want(0)
 
@@ -95,7 +96,7 @@ func TestIgnoredRedrivePolicyIsReported(t *testing.T) {
 		want(1, target+" is a receive-only queue")
 
 		s.Call("DeleteQueue", object{"QueueUrl": url})
-		s.CreateQueue(target, nil)
+		s.StoreQueue(target)
 		want(0)
 
 		s.CreateQueue("jobs@dead", nil)

@@ -46,18 +46,6 @@ func TestConsumerWithTheFIFOSuffixIsReadInOrderWhoeverAddsIt(t *testing.T) {
 	})
 }
 
-func TestStandardQueueWithTheFIFOSuffixKeepsItsType(t *testing.T) {
-	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
-		const name = "jobs@created.fifo"
-		s.CreateYDBTopic("/local/jobs", 1)
-		s.CreateQueue(name, nil)
-
-		s.WantError("CreateQueue", object{"QueueName": name, "Attributes": object{"FifoQueue": "true"}}, http.StatusBadRequest, "attribute FifoQueue")
-		s.Send(s.CreateQueue(name, nil), "without a group")
-		s.WantDrained(name, "without a group")
-	})
-}
-
 func TestFIFOSNSTopicReadsAnyTopicInOrder(t *testing.T) {
 	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		s.CreateYDBTopic("/local/changes", 1)
@@ -103,7 +91,8 @@ func TestReceiveOnlyQueueRejectsAllWrites(t *testing.T) {
 func TestEarlierSourcesDoNotWriteToAReceiveOnlyQueue(t *testing.T) {
 	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		const name = "events@c.fifo"
-		target := s.CreateQueue(name, nil)
+		s.StoreQueue(name)
+		target := s.QueueURL(name)
 		source := s.CreateQueue("source", teststack.RedriveTo(name))
 		s.CreateQueue("undelivered", nil)
 		topic := s.CreateSNSTopic("t", nil)
