@@ -37,6 +37,26 @@ func Review(ctx context.Context, o auth.Options, queues []Queue, topics []declar
 	return warnings
 }
 
+// CheckTargets returns the *declared.Error with which the gateway would reject a new subscription, because its queue or
+// dead-letter queue is only a consumer in o.Catalog. It changes nothing.
+func CheckTargets(ctx context.Context, o auth.Options, queues []Queue, topics []declared.Topic) error {
+	r := review{catalog: o.Catalog, policies: auth.NewPolicies(o), queues: queues}
+	for _, t := range topics {
+		names := pending.SubscriptionNames(&t, r.policies.Names().DefaultConsumer)
+		for i, s := range t.Subscriptions {
+			if _, exists := pending.StoredSubscription(r.catalog, names[i]); exists {
+				continue
+			}
+			for _, name := range []string{s.Queue, r.policies.Names().NameOfARN(sns.DeadLetterARN(s.Attributes))} {
+				if r.staysOnlyConsumer(ctx, name) {
+					return &declared.Error{Topic: t.Name, Err: s.Wrap(declared.MissingQueue(name))}
+				}
+			}
+		}
+	}
+	return nil
+}
+
 // review predicts the effects of declarations.
 type review struct {
 	catalog  *catalog.Catalog // nil if the stored state is unknown
@@ -48,14 +68,18 @@ type review struct {
 // plans returns the updates that gateway startup would make.
 func (r *review) plans(ctx context.Context) (plans []*updatePlan) {
 	c := r.catalog
-	for _, d := range r.queues {
+	queues, _ := withStoredTypes(r.queues, func(name string) (bool, error) { // It returns only this function's errors.
+		stored, exists := c.Cached(name)
+		return exists && !stored.FIFO, nil
+	})
+	for _, d := range queues {
 		stored, exists := c.Cached(d.Name)
 		if exists {
 			plans = append(plans, planQueue(ctx, c, &d, stored))
 		} else {
 			stored = catalog.Queue{Name: r.policies.CanonicalName(d.Name), FIFO: d.fifo()}
 		}
-		plans = append(plans, planRedrive(c, r.policies, r.queues, &d, stored))
+		plans = append(plans, planRedrive(c, r.policies, queues, &d, stored))
 	}
 
 	for _, t := range r.topics {
@@ -93,7 +117,7 @@ func (r *review) deniedDeliveries() (warnings []string) {
 }
 
 // unwritableTargets returns a warning for each subscribed queue or dead-letter queue that is a
-// changefeed or is receive-only.
+// changefeed, is receive-only, or is only a consumer.
 func (r *review) unwritableTargets(ctx context.Context) (warnings []string) {
 	for _, t := range r.topics {
 		for _, s := range t.Subscriptions {
@@ -130,11 +154,24 @@ func (r *review) resetScopes() (warnings []string) {
 // unwritable returns why the named queue cannot be written to (see broker.Unwritable), or "" if it
 // is writable or unknown.
 func (r *review) unwritable(ctx context.Context, queue string) string {
+	if r.staysOnlyConsumer(ctx, queue) {
+		return "only a consumer, until you declare it under queues"
+	}
+
 	stored, known := r.catalog.Cached(queue)
 	if !known && strings.Contains(queue, "/") {
 		stored.Changefeed, _ = r.catalog.IsChangefeed(ctx, queue) // After a failure, the warning is merely omitted.
 	}
 	return broker.Unwritable(&stored)
+}
+
+// staysOnlyConsumer reports whether a name is known to be that of a consumer, of which no declaration makes a queue.
+func (r *review) staysOnlyConsumer(ctx context.Context, queue string) bool {
+	if !strings.Contains(queue, "@") || findDeclaration(r.queues, r.policies.Names().DefaultConsumer, queue) != nil {
+		return false
+	}
+	only, _ := r.catalog.IsOnlyConsumer(ctx, queue) // It is false after a failure.
+	return only
 }
 
 // asDeclared returns a queue with the policy and the tags that it will have once the declarations are applied. known is

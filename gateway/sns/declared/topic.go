@@ -101,3 +101,8 @@ func (s *Subscription) Check(topic string) error {
 func (s *Subscription) Wrap(err error) error {
 	return fmt.Errorf("subscription of queue %.200q: %w", s.Queue, err)
 }
+
+// MissingQueue returns the error for a subscription whose queue or dead-letter queue does not exist.
+func MissingQueue(name string) error {
+	return sns.Errorf(sns.NotFound, "the queue %q does not exist: declare it under queues", name)
+}

@@ -17,13 +17,14 @@ func (s *Status) noteFailure(err error) {
 	s.DiskFull = ydb.DiskFull(err)
 }
 
-// needsOperator reports whether a subscription will stay stalled until somebody changes a setting or a permission. An
-// unknown error counts as temporary, because a removal discards the backlog of such a subscription.
+// needsOperator reports whether a subscription will stay stalled until somebody changes a setting or a permission,
+// or creates a queue. An unknown error counts as temporary, because a removal discards the backlog of such a subscription.
 func needsOperator(err error) bool {
 	if denied, ok := errors.AsType[*deniedError](err); ok {
 		return !denied.deadLetters
 	}
-	return errors.As(err, new(settingsError)) || errors.Is(err, ydb.ErrHidden) || partition.IsLasting(err)
+	lacksQueue := errors.Is(err, ErrOnlyConsumer) || errors.Is(err, ydb.ErrHidden)
+	return lacksQueue || errors.As(err, new(settingsError)) || partition.IsLasting(err)
 }
 
 // isHealthy reports whether the subscribed queue will get its pending messages if nobody intervenes.

@@ -2,8 +2,19 @@ package fanout
 
 import (
 	"context"
+	"errors"
 	"fmt"
 )
+
+// ErrOnlyConsumer means that a queue does not exist, but its YDB topic and its consumer do. Its messages are not dropped.
+// Unless a dead-letter queue takes them, they wait until somebody makes a queue of that consumer, or until they expire.
+var ErrOnlyConsumer = errors.New("its name is only that of a consumer; create or declare the queue, or unsubscribe")
+
+// miss records a check that did not find a queue.
+type miss struct {
+	below        int64 // how far the SNS partition had been read when the check began
+	onlyConsumer bool  // the check returned ErrOnlyConsumer
+}
 
 // unknownQueueError names a queue that must be looked up, with delivery.resolve, before the next message can be handled.
 type unknownQueueError string
@@ -38,7 +49,8 @@ func (d *delivery) resolve(ctx context.Context, name string, head func() int64) 
 	var covered int64
 	urgent := d.settings.DeadLetters != ""
 	t, err := d.queues.Recheck(ctx, name, urgent, func() { covered = head() })
-	if err != nil {
+	onlyConsumer := errors.Is(err, ErrOnlyConsumer)
+	if err != nil && !onlyConsumer {
 		return fmt.Errorf("looking up queue %s: %w", name, err)
 	}
 	d.targets[name] = t
@@ -46,16 +58,28 @@ func (d *delivery) resolve(ctx context.Context, name string, head func() int64) 
 		return nil
 	}
 
-	if len(d.missedBelow) > keptTargets || d.missedBelow == nil { // Drop the entries of former dead-letter queues.
-		d.missedBelow = make(map[string]int64, 1)
+	if len(d.misses) > keptTargets || d.misses == nil { // Drop the entries of former dead-letter queues.
+		d.misses = make(map[string]miss, 1)
 	}
-	d.missedBelow[name] = covered
+	d.misses[name] = miss{below: covered, onlyConsumer: onlyConsumer}
 	return nil
 }
 
 // missedAfter reports whether the queue was found missing by a check that began after the message p was read.
 func (d *delivery) missedAfter(name string, p *Publication) bool {
-	return p.Offset < d.missedBelow[name]
+	return p.Offset < d.misses[name].below
+}
+
+// awaitQueue returns an ErrOnlyConsumer if a message that is about to be dropped must wait for its queue or dead-letter
+// queue instead.
+func (d *delivery) awaitQueue() error {
+	for _, name := range []string{d.settings.Queue, d.settings.DeadLetters} {
+		if to, known := d.targets[name]; known && to == nil && d.misses[name].onlyConsumer {
+			delete(d.misses, name) // The next attempt checks the name again.
+			return fmt.Errorf("the messages wait for queue %s: %w", name, ErrOnlyConsumer)
+		}
+	}
+	return nil
 }
 
 // headOffset returns the next offset to read from the partition.

@@ -52,7 +52,7 @@ func (h *Handler) requireQueue(ctx context.Context, name string) error {
 	}
 	_, err := h.opts.LookupQueue(ctx, request.ByServer(), name)
 	if errors.Is(err, catalog.ErrNotFound) {
-		return sns.Errorf(sns.NotFound, "the queue %q does not exist: declare it under queues", name)
+		return declared.MissingQueue(name)
 	}
 	return err
 }

@@ -42,7 +42,12 @@ func (c *queues) Lookup(ctx context.Context, name string) (*fanout.Target, error
 	if !c.catalog.SNS().HasQueue(name) && c.wasAbsent(name) {
 		return nil, nil
 	}
-	return c.find(ctx, name)
+
+	target, err := c.find(ctx, name)
+	if errors.Is(err, fanout.ErrOnlyConsumer) {
+		return nil, nil
+	}
+	return target, err
 }
 
 // Recheck looks up a queue again, ignoring any cached "not found" result.
@@ -82,6 +87,10 @@ func (c *queues) find(ctx context.Context, name string) (*fanout.Target, error) 
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	q, err := c.catalog.SNS().Target(ctx, name)
+	if errors.Is(err, catalog.ErrOnlyConsumer) {
+		c.noteAbsent(name)
+		return nil, fanout.ErrOnlyConsumer
+	}
 	if isNoQueue(err) {
 		c.noteAbsent(name)
 		return nil, nil

@@ -1,0 +1,207 @@
+package topics_test
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/gateway/auth"
+	"sqsgate/gateway/declare"
+	"sqsgate/gateway/sns/declared"
+	"sqsgate/internal/sns/entry"
+	"sqsgate/internal/testing/testcheck"
+	"sqsgate/internal/testing/teststack"
+)
+
+// onlyConsumer is the name of a consumer that another application has added to its topic.
+const onlyConsumer = "orders@shop"
+
+func runWithConsumer(t *testing.T, opts teststack.Options, test func(*testing.T, *teststack.Stack)) {
+	t.Helper()
+	if opts.Log == nil {
+		opts.Log = new(testcheck.Log)
+	}
+	teststack.Run(t, opts, func(t *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/orders", 1, "shop")
+		test(t, s)
+	})
+}
+
+func TestSubscribeRejectsANameThatIsOnlyAConsumer(t *testing.T) {
+	t.Parallel()
+	for _, opts := range []teststack.Options{{}, {Catalog: teststack.AutoCreateConsumers}} {
+		runWithConsumer(t, opts, func(t *testing.T, s *teststack.Stack) {
+			s.CreateSNSTopic("t", nil)
+			s.CreateQueue("q", nil)
+			wantRejected := func(reason, action string, params ...string) {
+				t.Helper()
+				got := s.DoSNS(s.SNSRequest(action, params...))
+				if got.Text("Code") != "InvalidParameter" || !strings.Contains(got.Text("Message"), reason) {
+					t.Errorf("%s returns %+v, want the reason %q", action, got, reason)
+				}
+			}
+
+			const remedy = "call CreateQueue or declare the queue"
+			policy := teststack.SubscriptionRedrivePolicy(onlyConsumer)
+			wantRejected(remedy, "Subscribe", teststack.SubscribeParams("t", onlyConsumer)...)
+			wantRejected(remedy, "Subscribe", teststack.AppendAttributes(teststack.SubscribeParams("t", "q"), "RedrivePolicy", policy)...)
+			wantRejected("receive-only", "Subscribe", teststack.SubscribeParams("t", "orders@new.fifo")...)
+
+			arn := s.CallSNS("Subscribe", teststack.SubscribeParams("t", "q")...).Text("SubscriptionArn")
+			wantRejected(remedy, "SetSubscriptionAttributes",
+				"SubscriptionArn", arn, "AttributeName", "RedrivePolicy", "AttributeValue", policy)
+			s.WantStoredAttribute(entry.Subscription("t", "q"), "RedrivePolicy", "")
+			s.WantConsumers("/local/orders", "shop")
+
+			s.CallSNS("Subscribe", teststack.SubscribeParams("t", "later@shop")...)
+			s.CreateQueue(onlyConsumer, nil)
+			s.CallSNS("Subscribe", teststack.SubscribeParams("t", onlyConsumer)...)
+		})
+	}
+}
+
+func TestDeclaredSubscriptionNeedsMoreThanAConsumer(t *testing.T) {
+	t.Parallel()
+	redrive := teststack.Attributes{"RedrivePolicy": teststack.SubscriptionRedrivePolicy(onlyConsumer)}
+	for _, sub := range []declared.Subscription{{Queue: onlyConsumer}, {Queue: "q", Attributes: redrive}} {
+		runWithConsumer(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+			d := teststack.DeclaredQueue("q", nil)
+			d.Topics = []declared.Topic{{Name: "t", Subscriptions: []declared.Subscription{sub}}}
+			predict := func() error {
+				return declare.CheckTargets(t.Context(), auth.Options{Catalog: s.Catalog}, d.Queues, d.Topics)
+			}
+
+			for _, err := range []error{predict(), s.TryDeclare(d)} {
+				if !errors.As(err, new(*declared.Error)) || !strings.Contains(err.Error(), "declare it under queues") {
+					t.Errorf("the declaration returns %v", err)
+				}
+			}
+
+			// The gateway starts if the subscription exists.
+			s.SubscribeRaw(s.CreateSNSTopic("t", nil), sub.Queue)
+			testcheck.Must(t, predict())
+			if got := s.ReviewDeclarations(d, ""); len(got) != 1 || !strings.Contains(got[0], "only a consumer") {
+				t.Errorf("the warnings are %q", got)
+			}
+
+			d.Queues = append(d.Queues, declare.Queue{Name: onlyConsumer})
+			if got := s.ReviewDeclarations(d, ""); len(got) > 0 {
+				t.Errorf("with a declared queue, the warnings are %q", got)
+			}
+			s.Declare(d)
+		})
+	}
+}
+
+func TestDeliveriesWaitUntilTheirConsumerIsAQueue(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		queue string
+		more  []string
+	}{
+		"queue":                     {queue: onlyConsumer},
+		"missing dead-letter queue": {onlyConsumer, []string{"RedrivePolicy", teststack.SubscriptionRedrivePolicy("gone")}},
+		"dead-letter queue":         {"gone", []string{"RedrivePolicy", teststack.SubscriptionRedrivePolicy(onlyConsumer)}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runWithConsumer(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+				topic := s.CreateSNSTopic("t", nil)
+				s.SubscribeRaw(topic, c.queue, c.more...)
+				s.Publish(topic, "a", "b")
+				testcheck.Elapse(time.Minute)
+				s.Publish(topic, "c")
+				testcheck.Elapse(time.Minute)
+
+				if got := s.SubscriptionStatus("t", c.queue).LastError; !strings.Contains(got, "create or declare the queue") {
+					t.Errorf("the subscription reports %q", got)
+				}
+				if got := s.QueueNames(); len(got) > 0 || len(s.ReadRecords("/local/orders", 0)) > 0 {
+					t.Errorf("the deliveries have used the topic; the queues are %q", got)
+				}
+
+				s.CreateQueue(onlyConsumer, nil)
+				testcheck.Elapse(5 * time.Second)
+				s.WantDrained(onlyConsumer, "a", "b", "c")
+			})
+		})
+	}
+}
+
+func TestWaitForAConsumerEnds(t *testing.T) {
+	t.Parallel()
+	for outcome, end := range map[string]func(*teststack.Stack){
+		"expired": func(*teststack.Stack) { testcheck.Elapse(2 * time.Minute) },
+		"dropped": func(s *teststack.Stack) {
+			s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", DropConsumers: []string{"shop"}})
+		},
+		"dead_lettered": func(s *teststack.Stack) { s.CreateQueue("dead", nil) },
+	} {
+		t.Run(outcome, func(t *testing.T) {
+			runWithConsumer(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+				topic := s.CreateSNSTopic("t", nil)
+				s.SubscribeRaw(topic, onlyConsumer,
+					"MessageRetentionPeriod", "60", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
+				s.Publish(topic, "a")
+				testcheck.Elapse(10 * time.Second)
+
+				end(s)
+				testcheck.Elapse(5 * time.Second)
+				if got := s.SubscriptionStatus("t", onlyConsumer); got.Outcomes[outcome] != 1 || got.LastError != "" {
+					t.Errorf("the outcomes are %v, and the error is %q", got.Outcomes, got.LastError)
+				}
+			})
+		})
+	}
+}
+
+func TestSubscriptionThatWaitsForAConsumerIsRemovedAtOnce(t *testing.T) {
+	t.Parallel()
+	runWithConsumer(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		topic := s.CreateSNSTopic("t", nil)
+		s.CreateQueue("q", nil)
+		s.SubscribeRaw(topic, "q")
+		sub := s.SubscribeRaw(topic, onlyConsumer)
+		s.Publish(topic, "a")
+		s.WantDrained("q", "a")
+
+		began := time.Now()
+		s.CallSNS("Unsubscribe", "SubscriptionArn", teststack.TopicARNPrefix+"t:"+sub.ID)
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("Unsubscribe took %v", took)
+		}
+	})
+}
+
+func TestDeliveryRestoresOnlyAQueueThatWasNotDeleted(t *testing.T) {
+	t.Parallel()
+	runWithConsumer(t, teststack.Options{Catalog: teststack.AutoCreateConsumers}, func(t *testing.T, s *teststack.Stack) {
+		const queue = "orders@ledger"
+		topic := s.CreateSNSTopic("t", nil)
+		s.CallSNS("Subscribe", teststack.AppendAttributes(teststack.SubscribeParams("t", queue), "RawMessageDelivery", "true")...)
+
+		s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", DropConsumers: []string{"ledger"}})
+		for range 4 {
+			_, _ = s.Catalog.Check(t.Context(), queue) // It fails while the consumer is missing.
+			testcheck.Elapse(10 * time.Second)
+		}
+		if got := s.QueueNames(); len(got) > 0 {
+			t.Fatalf("without their consumers, the queues are %q", got)
+		}
+		s.Publish(topic, "restores")
+		testcheck.Elapse(time.Second)
+		if got := s.QueueNames(); !slices.Equal(got, []string{queue}) {
+			t.Fatalf("after a delivery, the queues are %q", got)
+		}
+		s.WantDrained(queue, "restores")
+
+		s.Call("DeleteQueue", object{"QueueUrl": queue})
+		s.Publish(topic, "is dropped")
+		testcheck.Elapse(time.Minute)
+		s.WantConsumers("/local/orders", "shop")
+		s.WantDeliveries("t", queue, 1, 0, 0, 1)
+	})
+}
