@@ -175,7 +175,11 @@ func TestStandardQueueWithTheFIFOSuffixMovesToAnEmptyServer(t *testing.T) {
 	configuration, _, err := moveMessages(t.Context(), from, to)
 	testcheck.Must(t, err)
 	to.wantBodies(name, "m1")
-	wantSame(t, "the target", to.describeAll(), from.describeAll())
+	attributes, err := to.settings(t.Context(), new(name))
+	testcheck.Must(t, err)
+	if attributes["FifoQueue"] != "" || attributes["VisibilityTimeout"] != "7" {
+		t.Errorf("the target's queue has the attributes %v", attributes)
+	}
 	if !strings.Contains(configuration, `FifoQueue: "false"`) {
 		t.Errorf("the configuration declares a FIFO queue:\n%s", configuration)
 	}

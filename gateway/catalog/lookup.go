@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog/internal/keylock"
 	"sqsgate/gateway/catalog/internal/replica"
 	snsentry "sqsgate/internal/sns/entry"
@@ -152,7 +153,7 @@ func (c *Catalog) findRestorable(ctx context.Context, name string) (replica.Orph
 }
 
 // getOrAddConsumer is like Get, but with Options.AutoCreateConsumer, it restores a queue whose consumer another
-// application has dropped. It never creates a queue, which may have been deleted.
+// application has dropped. It never creates a queue, which may have been deleted, but can return ErrOnDemand.
 func (c *Catalog) getOrAddConsumer(ctx context.Context, name string) (Queue, error) {
 	q, err := c.Get(ctx, name)
 	if !c.AddsConsumers() || snsentry.Is(name) || !errors.Is(err, ErrNotFound) || errors.Is(err, ErrOnlyConsumer) {
@@ -160,6 +161,9 @@ func (c *Catalog) getOrAddConsumer(ctx context.Context, name string) (Queue, err
 	}
 
 	orphan, err := c.findRestorable(ctx, name)
+	if errors.Is(err, ErrNotFound) {
+		return Queue{}, c.explainMissing(ctx, name)
+	}
 	if err != nil {
 		return Queue{}, err
 	}
@@ -169,4 +173,24 @@ func (c *Catalog) getOrAddConsumer(ctx context.Context, name string) (Queue, err
 	}
 	q, _, err = c.Create(ctx, CreateRequest{Name: name, FIFO: orphan.FIFO, Check: stillOrphaned})
 	return q, err
+}
+
+// ErrOnDemand is the ErrNotFound of SNS.Target for a writable queue that Options.AutoCreateConsumer lets any request create.
+var ErrOnDemand = fmt.Errorf("%w: no request has created it yet", ErrNotFound)
+
+// explainMissing returns ErrOnDemand or ErrNotFound for a missing queue, under Options.AutoCreateConsumer.
+func (c *Catalog) explainMissing(ctx context.Context, name string) error {
+	_, topic, _, err := c.names.Parse(name)
+	if err != nil {
+		return err
+	}
+
+	t, err := c.server.Describe(ctx, topic)
+	switch {
+	case err != nil:
+		return asUnavailable(err)
+	case t == nil || api.IsReceiveOnlyName(name):
+		return ErrNotFound
+	}
+	return ErrOnDemand
 }

@@ -23,7 +23,7 @@ func needsOperator(err error) bool {
 	if denied, ok := errors.AsType[*deniedError](err); ok {
 		return !denied.deadLetters
 	}
-	lacksQueue := errors.Is(err, ErrOnlyConsumer) || errors.Is(err, ydb.ErrHidden)
+	lacksQueue := errors.Is(err, ErrNotCreated) || errors.Is(err, ydb.ErrHidden)
 	return lacksQueue || errors.As(err, new(settingsError)) || partition.IsLasting(err)
 }
 

@@ -6,14 +6,14 @@ import (
 	"fmt"
 )
 
-// ErrOnlyConsumer means that a queue does not exist, but its YDB topic and its consumer do. Its messages are not dropped.
-// Unless a dead-letter queue takes them, they wait until somebody makes a queue of that consumer, or until they expire.
-var ErrOnlyConsumer = errors.New("its name is only that of a consumer; create or declare the queue, or unsubscribe")
+// ErrNotCreated means that a queue does not exist, but somebody may expect it to: its consumer exists, or any request
+// would add that. Unless a dead-letter queue takes its messages, they wait until it is created, or until they expire.
+var ErrNotCreated = errors.New("it does not exist, but its YDB topic does; create or declare the queue, or unsubscribe")
 
 // miss records a check that did not find a queue.
 type miss struct {
-	below        int64 // how far the SNS partition had been read when the check began
-	onlyConsumer bool  // the check returned ErrOnlyConsumer
+	below      int64 // how far the SNS partition had been read when the check began
+	notCreated bool  // the check returned ErrNotCreated
 }
 
 // unknownQueueError names a queue that must be looked up, with delivery.resolve, before the next message can be handled.
@@ -49,8 +49,8 @@ func (d *delivery) resolve(ctx context.Context, name string, head func() int64) 
 	var covered int64
 	urgent := d.settings.DeadLetters != ""
 	t, err := d.queues.Recheck(ctx, name, urgent, func() { covered = head() })
-	onlyConsumer := errors.Is(err, ErrOnlyConsumer)
-	if err != nil && !onlyConsumer {
+	notCreated := errors.Is(err, ErrNotCreated)
+	if err != nil && !notCreated {
 		return fmt.Errorf("looking up queue %s: %w", name, err)
 	}
 	d.targets[name] = t
@@ -61,7 +61,7 @@ func (d *delivery) resolve(ctx context.Context, name string, head func() int64) 
 	if len(d.misses) > keptTargets || d.misses == nil { // Drop the entries of former dead-letter queues.
 		d.misses = make(map[string]miss, 1)
 	}
-	d.misses[name] = miss{below: covered, onlyConsumer: onlyConsumer}
+	d.misses[name] = miss{below: covered, notCreated: notCreated}
 	return nil
 }
 
@@ -70,13 +70,13 @@ func (d *delivery) missedAfter(name string, p *Publication) bool {
 	return p.Offset < d.misses[name].below
 }
 
-// awaitQueue returns an ErrOnlyConsumer if a message that is about to be dropped must wait for its queue or dead-letter
+// awaitQueue returns an ErrNotCreated if a message that is about to be dropped must wait for its queue or dead-letter
 // queue instead.
 func (d *delivery) awaitQueue() error {
 	for _, name := range []string{d.settings.Queue, d.settings.DeadLetters} {
-		if to, known := d.targets[name]; known && to == nil && d.misses[name].onlyConsumer {
+		if to, known := d.targets[name]; known && to == nil && d.misses[name].notCreated {
 			delete(d.misses, name) // The next attempt checks the name again.
-			return fmt.Errorf("the messages wait for queue %s: %w", name, ErrOnlyConsumer)
+			return fmt.Errorf("the messages wait for queue %s: %w", name, ErrNotCreated)
 		}
 	}
 	return nil

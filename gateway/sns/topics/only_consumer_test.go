@@ -199,9 +199,15 @@ func TestDeliveryRestoresOnlyAQueueThatWasNotDeleted(t *testing.T) {
 		s.WantDrained(queue, "restores")
 
 		s.Call("DeleteQueue", object{"QueueUrl": queue})
-		s.Publish(topic, "is dropped")
+		s.Publish(topic, "waits")
 		testcheck.Elapse(time.Minute)
 		s.WantConsumers("/local/orders", "shop")
+		if got := s.QueueNames(); len(got) > 0 {
+			t.Errorf("after the deletion, the queues are %q", got)
+		}
+
+		s.DropYDBTopic("/local/orders")
+		testcheck.Elapse(5 * time.Second)
 		s.WantDeliveries("t", queue, 1, 0, 0, 1)
 	})
 }

@@ -44,7 +44,7 @@ func (c *queues) Lookup(ctx context.Context, name string) (*fanout.Target, error
 	}
 
 	target, err := c.find(ctx, name)
-	if errors.Is(err, fanout.ErrOnlyConsumer) {
+	if errors.Is(err, fanout.ErrNotCreated) {
 		return nil, nil
 	}
 	return target, err
@@ -87,9 +87,9 @@ func (c *queues) find(ctx context.Context, name string) (*fanout.Target, error) 
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	q, err := c.catalog.SNS().Target(ctx, name)
-	if errors.Is(err, catalog.ErrOnlyConsumer) {
+	if errors.Is(err, catalog.ErrOnlyConsumer) || errors.Is(err, catalog.ErrOnDemand) {
 		c.noteAbsent(name)
-		return nil, fanout.ErrOnlyConsumer
+		return nil, fanout.ErrNotCreated
 	}
 	if isNoQueue(err) {
 		c.noteAbsent(name)

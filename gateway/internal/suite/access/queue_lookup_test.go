@@ -58,14 +58,18 @@ func TestLookupAddsAConsumerUnderTheRulesOfCreateQueue(t *testing.T) {
 	})
 }
 
-// The subscription is older than its queue's topic, so only a delivery can add the consumer.
-func TestDeliveryAddsAConsumer(t *testing.T) {
+// The subscription is older than its queue's topic, so Subscribe could not add the consumer.
+func TestDeliveryWaitsForTheRequestThatAddsAConsumer(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, teststack.Options{Catalog: teststack.AutoCreateConsumers}, func(_ *testing.T, s *teststack.Stack) {
 		topic := s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "orders@late")
 		s.CreateYDBTopic("/local/orders", 1)
 		s.Publish(topic, "published")
+		testcheck.Elapse(5 * time.Second)
+		s.WantConsumers("/local/orders")
+
+		s.Call("GetQueueUrl", object{"QueueName": "orders@late"})
 		testcheck.Elapse(5 * time.Second)
 		s.WantConsumers("/local/orders", "late")
 		s.WantDrained("orders@late", "published")
