@@ -14,7 +14,7 @@
 // Each step describes its durable changes as Ops, which the caller appends to a journal.
 // To recover, call Restore with the last snapshot, Apply the later ops, call
 // Recovered, and Load the log from Cursor. Clients cannot tell the result from the original
-// machine, except by the order in which a standard queue redelivers messages.
+// machine, except by the order of redeliveries, and by what depends on a message's earlier pauses.
 //
 // The inputs Hold, HoldOnly and Ended are not journaled, so the caller must repeat them after a restart.
 //
@@ -34,7 +34,7 @@ package lease
 // A FIFO receive with an attempt ID can be retried (attempt.go). A FIFO group can be blocked until a parent partition has no
 // more messages of that group (hold.go). A standard queue is fair among its message groups, called tenants (tenant.go). An
 // operator can delete or move any message, or make it visible (edit.go). A move task takes only the messages below an offset
-// (bound.go).
+// (bound.go). A client can undo its receive (undo.go), and pause the message (pause.go).
 //
 // Loading continues past delayed and blocked messages (aside.go), and past redeliveries (retry.go). The caller may restrict
 // receives to the messages whose bodies it has cached (unread.go), and Order tells it which bodies to keep (order.go).
@@ -49,12 +49,12 @@ package lease
 // machine knows only what it recovered from the journal after a restart.
 //
 // Deadlines, receive counts and receive times are in a 48-byte node. Only messages that are
-// invisible or were received have a node; delayed messages of a standard queue have none
-// (delayed.go). A node is in at most one list: a slot of the timing wheel, or the redelivery list of
+// invisible, were received or have paused have a node; delayed messages of a standard queue have none
+// (delayed.go). A node is in at most one list: a slot of the timing wheel, or a redelivery list of
 // a standard queue.
 //
 // A FIFO group is a list linked through the records. A group whose first message is visible is
-// in the ready list, unless it waits for a parent partition. On a standard queue, the same links form a
+// in a ready list, unless it waits for a parent partition. On a standard queue, the same links form a
 // tenant's subqueue. Messages are parked there while their tenant is noisy, so that other tenants go first.
 // Each tenant has a second list for the messages whose bodies must be reread.
 //
@@ -81,7 +81,7 @@ package lease
 //   - A message that has expired stays gone, even if the retention period is raised. After
 //     RequireConfirmation, a message expires only once Confirm covers it.
 //   - A message is redelivered only at or after its current deadline.
-//   - The receive count grows by one per delivery, up to 4095.
+//   - The receive count grows by one per delivery that is not undone, up to 4095.
 //   - While a receive can be retried by its attempt ID, all its messages are still leased by that receive.
 //   - At most eighteen tenants are noisy, and their parked messages are visible.
 //   - Time never goes back: a Step with an earlier now runs at the latest time seen. After a clock

@@ -195,7 +195,7 @@ func (m *Machine) applyHide(op Op) {
 		return
 	}
 	x := &m.nodes.nodes[n]
-	pauses := x.status == leased && x.flags&nodeForced == 0 && op.Deadline > 0 && op.Deadline < leastNever
+	pauses := x.status == leased && op.Deadline > 0 && op.Deadline < leastNever
 	if x.status == moving {
 		m.moves.end(x.at)
 	}

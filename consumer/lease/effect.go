@@ -26,7 +26,7 @@ type EffectKind uint8
 
 // The effects of a Step.
 const (
-	// Response carries the Outcome of the step's Receive, Delete, Visibility, MoveOut or Purge, and the Deliveries of a
+	// Response carries the Outcome of the step's Receive, Delete, Visibility, Undo, MoveOut or Purge, and the Deliveries of a
 	// Receive. Each of these inputs yields exactly one Response. The Response may be sent to a client only after the ops of this
 	// step and all earlier steps are durable.
 	Response EffectKind = iota + 1

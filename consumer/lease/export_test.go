@@ -1,5 +1,8 @@
 package lease
 
+// RewindStep is rewindStep.
+const RewindStep = rewindStep
+
 // Nodes returns the number of nodes in the pool.
 func (m *Machine) Nodes() int { return len(m.nodes.nodes) }
 

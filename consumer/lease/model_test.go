@@ -22,6 +22,7 @@ type model struct {
 	holdAll    bool
 	held       map[lease.Hash]bool
 	ended      bool
+	stuckSince int64                // the first pause in the last quarter of the retention since the last delete
 	maybeNoisy bool                 // a group may have been noisy once; see TestFair
 	effort     map[lease.Hash]int64 // ms of processing, by group
 	attempts   map[lease.Hash]*try
@@ -37,6 +38,7 @@ type try struct {
 
 type message struct {
 	lease.Message
+	pausing
 	gone        bool
 	repeat      bool  // a duplicate
 	until       int64 // invisible until then
@@ -58,6 +60,9 @@ type message struct {
 	by          *try // the receive that leased it, if that had an attempt ID
 }
 
+// isNew reports whether a delay can apply to the message.
+func (m *message) isNew() bool { return m.receives == 0 && !m.forced && !m.paused }
+
 func (q *model) sent(m *message) int64 {
 	if m.SentTime != 0 {
 		return m.SentTime
@@ -72,7 +77,8 @@ func (q *model) expired(m *message) bool {
 func (q *model) visible(m *message) bool { return !m.gone && m.move == 0 && m.until <= q.now }
 
 func (q *model) exhausted(m *message) bool {
-	return q.cfg.MaxReceives > 0 && m.receives >= q.cfg.MaxReceives && !m.forced
+	pausedTooLong := m.suspect && q.inLastShare(m, q.now, 8)
+	return q.cfg.MaxReceives > 0 && (m.receives >= q.cfg.MaxReceives || pausedTooLong) && !m.forced
 }
 
 // deliverable reports whether it is m's turn and, on a FIFO queue, no message of its group is moving.
@@ -228,6 +234,7 @@ func (q *model) delete(offset int64, attempt uint32) lease.Outcome {
 	case m.move != 0:
 		return lease.Moving
 	}
+	q.stuckSince = 0
 	m.gone = true
 	return lease.Done
 }
@@ -247,7 +254,7 @@ func (q *model) configure(cfg lease.Config) {
 	changed := q.cfg.Delay != cfg.Delay
 	q.cfg = cfg
 	for _, m := range q.msgs {
-		if q.cfg.FIFO && changed && !m.gone && m.move == 0 && m.receives == 0 && !m.forced && !q.expired(m) {
+		if q.cfg.FIFO && changed && !m.gone && m.move == 0 && m.isNew() && !q.expired(m) {
 			q.delay(m)
 		}
 	}
@@ -287,9 +294,9 @@ func (q *model) restart(checked int64, journaled map[int64]bool) (changed bool) 
 		case m.gone || m.move != 0:
 		case q.expired(m):
 			m.gone = true
-		case !q.cfg.FIFO && m.receives == 0 && !m.forced && m.Offset < checked && (!q.large(m) || journaled[m.Offset]):
+		case !q.cfg.FIFO && m.isNew() && m.Offset < checked && (!q.large(m) || journaled[m.Offset]):
 			m.returned = m.hidden // its delay is journaled
-		case m.receives == 0 && !m.forced:
+		case m.isNew():
 			before := *m
 			q.delay(m)
 			m.returned = m.hidden
@@ -380,13 +387,14 @@ func (q *model) hand(in lease.Input, got []lease.Delivery) error {
 		}
 		m.receives++
 		m.last = q.now
+		m.times = append(m.times, q.now)
 		m.forced = false
+		m.paused = false
 		m.inherited = false
 		m.repeats = 0
 		q.hide(m, q.now+in.Visibility)
 		m.leased, m.returned, m.by = m.hidden, true, nil
-		want := lease.Delivery{Offset: m.Offset, Receives: m.receives, FirstReceived: m.first, Received: m.last, Deadline: m.until}
-		if got[i] != want {
+		if want := m.delivery(); got[i] != want {
 			return fmt.Errorf("delivery %+v, want %+v", got[i], want)
 		}
 	}
@@ -437,8 +445,7 @@ func (q *model) repeat(msgs []*message, visibility int64, got []lease.Delivery) 
 		q.hide(m, min(q.now+visibility, m.last+12*3600*1000))
 		m.leased = m.hidden
 		m.repeats++
-		want := lease.Delivery{Offset: m.Offset, Receives: m.receives, FirstReceived: m.first, Received: m.last, Deadline: m.until}
-		if got[i] != want {
+		if want := m.delivery(); got[i] != want {
 			return fmt.Errorf("delivery %+v, want %+v", got[i], want)
 		}
 	}

@@ -35,6 +35,8 @@ const (
 	nodeResponsesKnown
 	// nodePaused: a pause has ended the last receive; see node.isPaused.
 	nodePaused
+	// nodeSuspect: the message has paused while no earlier message of its FIFO group was left; see pausedTooLong.
+	nodeSuspect
 )
 
 const (

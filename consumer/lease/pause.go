@@ -29,6 +29,9 @@ func (m *Machine) pause(offset int64, n, ref uint32, longest int64) {
 	x := &m.nodes.nodes[n]
 	length := min(firstPause<<min(x.pauses, maxPauseDoublings), longest)
 	counts := x.receives == maxReceives // A saturated count cannot be decremented.
+	if ref != 0 && !m.followsInGroup(ref) {
+		x.flags |= nodeSuspect
+	}
 	if ref != 0 && m.guardsExpiry() {
 		length = min(length, m.longestPause(ref))
 		counts = m.pauseCounts(ref) || counts
@@ -65,8 +68,9 @@ func (m *Machine) pause(offset int64, n, ref uint32, longest int64) {
 	}
 }
 
-// recoverPause marks the state of an unloaded message as paused. Its earlier pauses may be unknown.
+// recoverPause marks the state of an unloaded message as paused. Its earlier pauses may be unknown, and so is its
+// place in its group.
 func (x *node) recoverPause() {
-	x.flags |= nodePaused
+	x.flags |= nodePaused | nodeSuspect
 	x.pauses = max(x.pauses, 1)
 }

@@ -12,6 +12,9 @@ import "cmp"
 //  3. Shortly before it expires, a message that has paused gets no further receive, whatever its count (pausedTooLong). That
 //     covers a high maxReceiveCount, slow clients, and restarts that keep rule 1 from taking effect.
 //  4. No pause takes more than an eighth of the time that is left.
+//
+// A message behind another of its FIFO group has probably paused only because that one has failed. Such a pause never
+// counts, and does not make rule 3 apply.
 
 const (
 	// maxPatience lets an outage of a quarter of an hour pass without a counted pause, in ms.
@@ -53,15 +56,14 @@ func (m *Machine) noteLatePause(ref uint32, at int64) (since int64) {
 	return m.late.since[offset]
 }
 
-// pauseCounts records a pause that begins now, and reports whether it counts as a receive. It does not for a message behind
-// another of its FIFO group, which has probably paused only because that one has failed.
+// pauseCounts records a pause that begins now, and reports whether it counts as a receive.
 func (m *Machine) pauseCounts(ref uint32) bool {
 	since := m.noteLatePause(ref, m.now)
 	if since == 0 {
 		return false
 	}
 	m.late.sinceDelete = cmp.Or(m.late.sinceDelete, m.now)
-	if m.cfg.FIFO && m.waitsInGroup(ref) {
+	if m.followsInGroup(ref) {
 		return false
 	}
 
@@ -69,7 +71,10 @@ func (m *Machine) pauseCounts(ref uint32) bool {
 	return m.now-since >= patience || m.now-m.late.sinceDelete >= 3*patience
 }
 
+func (m *Machine) followsInGroup(ref uint32) bool { return m.cfg.FIFO && m.waitsInGroup(ref) }
+
 // pausedTooLong reports whether a message has paused, and is about to expire.
 func (m *Machine) pausedTooLong(ref uint32) bool {
-	return m.hasPaused(ref) && m.guardsExpiry() && m.timeLeft(ref, m.now) <= min(maxLastCall, m.cfg.Retention/8)
+	isSuspect := m.nodes.nodes[m.window.at(ref).node].flags&nodeSuspect != 0
+	return isSuspect && m.guardsExpiry() && m.timeLeft(ref, m.now) <= min(maxLastCall, m.cfg.Retention/8)
 }

@@ -48,6 +48,8 @@ func checkModel(t *testing.T, cfg lease.Config, rounds int) {
 			"delete":     d.delete,
 			"visibility": d.visibility,
 			"return":     d.giveBack,
+			"undo":       d.undo,
+			"fail again": d.failAgain,
 			"purge":      d.purge,
 			"tick":       d.tick,
 			"wait":       d.wait,
@@ -175,15 +177,8 @@ func (d *driver) step(t *rapid.T, in lease.Input) {
 		if !d.q.cfg.FIFO && d.q.inFlight() >= d.q.cfg.MaxInFlight {
 			want = lease.OverLimit
 		}
-	case lease.Delete:
-		want = d.q.delete(in.Offset, in.Attempt)
-	case lease.Visibility:
-		want = d.q.change(in.Offset, in.Attempt, in.Visibility, in.OwnLease)
-	case lease.Abandon:
-		want = d.q.abandon(in.Offset, in.Attempt)
-	case lease.Return:
-		want = d.q.giveBack(in.Offset, in.Attempt)
-	case lease.Undo:
+	case lease.Delete, lease.Visibility, lease.Abandon, lease.Return, lease.Undo:
+		want = d.q.actOnLease(in)
 	case lease.Purge:
 		d.q.purge(in.Upto)
 		want = lease.Done
@@ -351,19 +346,26 @@ func (d *driver) handle(t *rapid.T) (offset int64, attempt uint32) {
 
 func (d *driver) delete(t *rapid.T) {
 	offset, attempt := d.handle(t)
-	d.step(t, lease.Input{Kind: lease.Delete, Offset: offset, Attempt: attempt})
+	d.step(t, lease.Input{Kind: lease.Delete, Offset: offset, Attempt: attempt, Received: d.timeOfHandle(t, offset)})
 }
 
 func (d *driver) visibility(t *rapid.T) {
 	offset, attempt := d.handle(t)
 	ms := rapid.SampledFrom([]int64{0, 0, 20, 100, 43_200_000}).Draw(t, "ms")
-	d.step(t, lease.Input{Kind: lease.Visibility, Offset: offset, Attempt: attempt, Visibility: ms, OwnLease: rapid.Bool().Draw(t, "own")})
+	d.step(t, lease.Input{
+		Kind: lease.Visibility, Offset: offset, Attempt: attempt, Received: d.timeOfHandle(t, offset),
+		Visibility: ms, OwnLease: rapid.Bool().Draw(t, "own"),
+	})
 }
 
 func (d *driver) giveBack(t *rapid.T) {
 	offset, attempt := d.handle(t)
 	kind := rapid.SampledFrom([]lease.Kind{lease.Return, lease.Abandon}).Draw(t, "kind")
-	d.step(t, lease.Input{Kind: kind, Offset: offset, Attempt: attempt})
+	in := lease.Input{Kind: kind, Offset: offset, Attempt: attempt}
+	if rapid.Bool().Draw(t, "by handle") {
+		in.Received = d.timeOfHandle(t, offset)
+	}
+	d.step(t, in)
 }
 
 func (d *driver) purge(t *rapid.T) {
@@ -481,6 +483,7 @@ func (d *driver) restart(t *rapid.T) {
 	m.StartLoading()
 	d.m = m
 	changed := d.q.restart(checked, journaled)
+	d.recoverPauses(t)
 	// The consumer reads the log from the cursor on, and the deduplication IDs of one window before the
 	// cursor or before now.
 	first, since := m.Cursor(), d.write
@@ -525,7 +528,7 @@ func (d *driver) restart(t *rapid.T) {
 	}
 }
 
-// handlesOnly runs deletes and visibility changes on a partly loaded machine. On a FIFO queue, the
+// handlesOnly runs deletes, pauses and visibility changes on a partly loaded machine. On a FIFO queue, the
 // journal alone shows whether the lease of an unloaded message has expired, but not whether its
 // retention has. The machine and the model therefore agree only while retention is off.
 func (d *driver) handlesOnly(t *rapid.T) {
@@ -540,6 +543,9 @@ func (d *driver) handlesOnly(t *rapid.T) {
 		if rapid.IntRange(0, 3).Draw(t, "repeat") == 0 {
 			id := hash(rapid.SampledFrom([]string{"r1", "r2"}).Draw(t, "attempt"))
 			d.step(t, lease.Input{Kind: lease.Repeat, AttemptID: id, Visibility: 30})
+		} else if rapid.IntRange(0, 2).Draw(t, "pause") == 0 {
+			received := d.timeOfHandle(t, offset)
+			d.step(t, lease.Input{Kind: lease.Undo, Offset: offset, Attempt: attempt, Received: received, Visibility: 250})
 		} else if rapid.Bool().Draw(t, "delete") {
 			d.step(t, lease.Input{Kind: lease.Delete, Offset: offset, Attempt: attempt})
 		} else {
@@ -579,6 +585,7 @@ func (d *driver) check(t *rapid.T) {
 	if got != want {
 		t.Fatalf("counts %+v, want %+v", got, want)
 	}
+	d.checkPauses(t)
 	if ready, sure := d.q.ready(); sure && d.m.Ready() != ready && (ready || stale == 0) {
 		t.Fatalf("ready %v, want %v", !ready, ready)
 	}

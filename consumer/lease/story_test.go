@@ -169,6 +169,8 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 		in = lease.Input{Kind: lease.Purge, Upto: s.pos(t, d, 0)}
 	case "release-message":
 		in = lease.Input{Kind: lease.ReleasePicks, Picks: []lease.Pick{{Offset: s.pos(t, d, 0)}}}
+	case "release-rejected":
+		in = lease.Input{Kind: lease.ReleaseRejected, Max: 10}
 	case "discard":
 		in = lease.Input{Kind: lease.Discard, Picks: []lease.Pick{{Offset: s.pos(t, d, 0)}}}
 	case "redrive":

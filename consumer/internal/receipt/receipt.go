@@ -33,7 +33,8 @@ type Receipt struct {
 // HasTime reports whether r.Time is a time. Journal epochs have at most 23 bits.
 func (r Receipt) HasTime() bool { return r.Time >= 1<<23 }
 
-// UndoPrefix turns a handle into a request to undo its receive. No handle contains a colon.
+// UndoPrefix turns a handle into a request to undo its receive, and perhaps to pause its message.
+// No handle contains a colon.
 const UndoPrefix = "uncounted:"
 
 // The errors of Parse.

@@ -1,0 +1,128 @@
+package lease_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"sqsgate/consumer/lease"
+)
+
+const defaultRetention = 4 * day
+
+// forEachPolicy runs a test on both kinds of queue, with 30 messages of one group and several values of maxReceiveCount.
+func forEachPolicy(t *testing.T, retention int64, test func(t *testing.T, p *pauser)) {
+	forEachKind(t, func(t *testing.T, fifo bool) {
+		for _, maxReceives := range []uint32{1, 2, 3, 1000} {
+			t.Run(fmt.Sprint(maxReceives), func(t *testing.T) {
+				p := newPauser(t, lease.Config{FIFO: fifo, Retention: retention, MaxReceives: maxReceives})
+				p.send(30, "g")
+				test(t, p)
+				if err := p.m.Check(); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+	})
+}
+
+func (p *pauser) wantDead(offsets ...int64) {
+	p.t.Helper()
+	if !slices.Equal(p.dead, offsets) {
+		p.t.Fatalf("the dead letters are %v, want %v", p.dead, offsets)
+	}
+}
+
+func TestShortOutageMakesNoDeadLetter(t *testing.T) {
+	for _, age := range []int64{3*day - 5*minute, 3 * day, defaultRetention - 26*minute} {
+		forEachPolicy(t, defaultRetention, func(t *testing.T, p *pauser) {
+			p.work(minute, 10*second, allFail) // An earlier outage must not shorten the patience.
+			p.now += age - minute
+			p.work(15*minute, 30*second, allFail)
+			if deleted := p.work(30*second, second, noneFails); deleted != 30 {
+				t.Errorf("at the age of %d ms: %d messages were processed, and %v are dead letters", age, deleted, p.dead)
+			}
+		})
+	}
+}
+
+func TestBadMessageBecomesADeadLetterAndItsSuccessorsAreProcessed(t *testing.T) {
+	for _, retention := range []int64{minute, hour, defaultRetention} {
+		forEachPolicy(t, retention, func(t *testing.T, p *pauser) {
+			deleted := p.work(retention*3/4, retention/100, firstFails)
+			p.wantDead()
+			deleted += p.work(retention*24/100, retention/500, firstFails)
+			deleted += p.work(retention/100, retention/5000, firstFails)
+			p.wantDead(0)
+			if deleted != 29 {
+				t.Errorf("retention of %d ms: %d messages were processed, want 29", retention, deleted)
+			}
+		})
+	}
+}
+
+func TestPausesCountAfterTwentyMinutesOfTheLastQuarter(t *testing.T) {
+	p := newPauser(t, lease.Config{Retention: defaultRetention, MaxReceives: 1})
+	p.send(1, "")
+	p.now += 3*day - 1
+	p.pause(1, p.receive(1)...)
+	p.now += 20*minute - 2
+	p.pause(1, p.receive(1)...)
+	p.now++
+	p.pause(1, p.receive(1)[0])
+	p.now++
+	p.receive(1)
+	p.wantDead(0)
+}
+
+func TestLongOutageEndsWithDeadLettersOnly(t *testing.T) {
+	p := newPauser(t, lease.Config{FIFO: true, Retention: defaultRetention, MaxReceives: 3})
+	p.send(300, "g")
+	p.now += 3 * day
+	p.work(2*hour, 8*second, allFail)
+	if len(p.dead) < 100 {
+		t.Fatalf("%d dead letters after two hours, so the others would expire", len(p.dead))
+	}
+
+	// A success ends the outage, and the next one must last as long.
+	p.now += minute
+	if deleted := p.work(3*second, second, noneFails); deleted == 0 {
+		t.Fatal("no message was processed after the outage")
+	}
+	p.dead = nil
+	p.work(15*minute, 5*second, allFail)
+	p.wantDead()
+}
+
+func TestRestartsDoNotLetAPausedMessageExpire(t *testing.T) {
+	for interval, deadBy := range map[int64]int64{2 * hour: 12 * hour, 5 * minute: day} {
+		p := newPauser(t, lease.Config{Retention: defaultRetention, MaxReceives: 3})
+		p.send(1, "")
+		p.now += 3 * day
+		for range deadBy / interval {
+			p.work(interval, interval, allFail)
+			p.restart(0)
+		}
+		p.wantDead(0)
+	}
+}
+
+func TestLongPauseEndsBeforeTheMessageExpires(t *testing.T) {
+	p := newPauser(t, lease.Config{Retention: minute, MaxReceives: 3})
+	p.send(1, "")
+	for end := p.now + minute; p.now < end; p.now += 100 {
+		p.pause(12*hour, p.receive(1)...)
+	}
+	p.wantDead(0)
+}
+
+func TestPausesNeverCountWithoutExpiryOrRedrivePolicy(t *testing.T) {
+	for _, cfg := range []lease.Config{{MaxReceives: 1}, {Retention: defaultRetention}} {
+		p := newPauser(t, cfg)
+		p.send(1, "")
+		p.work(defaultRetention-5*minute, 5*minute, allFail)
+		if got := p.receive(1); len(got) != 1 || got[0].Receives != 1 {
+			t.Errorf("with %+v: received %+v, want the message with the count 1", cfg, got)
+		}
+	}
+}
