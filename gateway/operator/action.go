@@ -54,9 +54,9 @@ func Actions() []Action {
 			States:       []string{StateVisible, StateDelayed},
 			Destructive:  true,
 			PastTense:    "Deleted",
-			Help:         "Delete the selected messages. Messages in flight are skipped, unless their move to another queue is stalled.",
+			Help:         "Delete the selected messages. Messages in flight are skipped, unless they are paused or their move to another queue is stalled.",
 			Example:      "orders-dlq --id ID",
-			Confirmation: "The messages are deleted from the queue. Messages in flight are skipped, unless their move to another queue is stalled.",
+			Confirmation: "The messages are deleted from the queue. Messages in flight are skipped, unless they are paused or their move to another queue is stalled.",
 			Unchanged:    "received or removed meanwhile",
 		},
 		{
@@ -66,9 +66,9 @@ func Actions() []Action {
 			States:       []string{StateVisible, StateDelayed},
 			Moves:        true,
 			PastTense:    "Moved",
-			Help:         "Move the selected dead letters back to their source queues, or any messages to --to. Messages in flight are skipped.",
+			Help:         "Move the selected dead letters back to their source queues, or any messages to --to. Messages in flight are skipped, unless they are paused.",
 			Example:      "orders-dlq --attribute tenant=acme --since 2h",
-			Confirmation: "The messages move to another queue. Messages in flight are skipped.",
+			Confirmation: "The messages move to another queue. Messages in flight are skipped, unless they are paused.",
 			Unchanged:    "received or removed meanwhile",
 		},
 		{

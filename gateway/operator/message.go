@@ -41,7 +41,7 @@ type Message struct {
 	// redriven. See docs/edge-cases.md#receives.
 	TooLarge bool `json:"too_large,omitempty"`
 	// Paused reports whether it is in flight because a client has paused it. It can be deleted or redriven. See
-	// docs/guarantees.md#pausing-a-message.
+	// docs/compatibility.md#pause-a-message.
 	Paused bool `json:"paused,omitempty"`
 	// PauseCount is its `ApproximatePauseCount`. It is 0 if no client has paused it.
 	PauseCount int `json:"pause_count,omitempty"`
