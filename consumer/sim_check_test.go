@@ -33,6 +33,7 @@ func (c *check) run() {
 	for _, m := range c.h.order {
 		c.sortDeliveries(m)
 		c.message(m)
+		c.pauses(m)
 		if m.queue.fifo {
 			group := m.queue.of(m.group)
 			groups[group] = append(groups[group], m)
@@ -52,12 +53,15 @@ func (c *check) run() {
 }
 
 // sortDeliveries sorts the deliveries of a message by receive count. It treats retries, which have the
-// count of the original receive, as visibility changes.
+// count of the original receive, as visibility changes. An undone receive stays before the next, which has its count too.
 func (c *check) sortDeliveries(m *simMessage) {
 	slices.SortStableFunc(m.deliveries, func(a, b *simDelivery) int { return a.count - b.count })
+	all := slices.Clone(m.deliveries)
 	m.deliveries = slices.DeleteFunc(m.deliveries, func(d *simDelivery) bool {
-		i := slices.IndexFunc(m.deliveries, func(o *simDelivery) bool { return o.count == d.count })
-		first := m.deliveries[i]
+		i := slices.IndexFunc(all, func(o *simDelivery) bool {
+			return o.handle == d.handle || o.count == d.count && !o.mayBeUndone(d.call.to)
+		})
+		first := all[i]
 		if first == d || d.call.attempt == "" || d.call.attempt != first.call.attempt {
 			return false
 		}
@@ -86,7 +90,7 @@ func (c *check) sortDeliveries(m *simMessage) {
 	for i, d := range slices.Backward(m.deliveries) {
 		for _, o := range m.deliveries[:i] {
 			if !m.queue.fifo { // an older handle changes the visibility of a newer lease
-				d.changes = append(d.changes, slices.DeleteFunc(slices.Clone(o.changes), func(r *simChange) bool { return r.over(d.call.from) })...)
+				d.changes = append(d.changes, slices.DeleteFunc(slices.Clone(o.changes), func(r *simChange) bool { return r.undo || r.over(d.call.from) })...)
 			}
 		}
 		slices.SortFunc(d.changes, func(a, b *simChange) int { return int(a.from.n - b.from.n) })
@@ -158,7 +162,7 @@ func (c *check) message(m *simMessage) {
 	if n := len(m.dead); n > 1 && !c.h.droppedBetween(m.queue, m.dead[0].seen, m.dead[n-1].seen) {
 		c.violation("I9 dead letters", self, "moved %d times", n)
 	}
-	if maxReceives := m.queue.spec.Settings.MaxReceiveCount; len(m.dead) > 0 && !c.h.mayBeMovedOut(m) && (maxReceives == 0 || !m.mayHaveCount(c.h, maxReceives)) {
+	if len(m.dead) > 0 && !c.h.mayBeMovedOut(m) && !m.mayBeExhausted(c.h) {
 		c.violation("I9 dead letters", self, "moved too early")
 	}
 }
@@ -189,11 +193,15 @@ func (c *check) mayBeGone(m *simMessage, r *request) bool {
 // redelivery checks two consecutive deliveries of a message.
 func (c *check) redelivery(first, second *simDelivery) {
 	self := []*simMessage{first.message}
-	if second.count <= first.count {
+	if second.count <= first.count && !first.mayBeUndone(second.call.to) {
 		c.violation("I4 receive count", self, "the count went from %d to %d", first.count, second.count)
 		return
 	}
-	c.countRise(first.count, first.call.from, second)
+	before := first.count
+	if c.surelyUndone(first, second.call.to) {
+		before--
+	}
+	c.countRise(before, first.call.from, second)
 	early := c.h.mayEndEarly(first.call.from.at, second.call.to.at)
 	early = max(early, c.h.lostToClocks(first.message, first.call.from.at, second.call.to.at))
 	if until := first.leased(second.call.to, early); second.call.to.at.Before(until) {
@@ -380,6 +388,9 @@ func (c *check) group(list []*simMessage, ids map[string][]*simMessage) {
 	for i, m := range list {
 		if i > 0 && c.heldAcrossSplit(list[i-1], m) {
 			c.w.hits.Add(orderAcrossSplit(c.w.profile), 1)
+			if slices.ContainsFunc(list[i-1].deliveries, (*simDelivery).mayHavePaused) {
+				c.w.hits.Add(pausedInSplit, 1)
+			}
 		}
 		for _, d := range m.deliveries {
 			if d.call.to.before(since) {
@@ -424,6 +435,11 @@ func (c *check) inFront(m *simMessage, d *simDelivery) bool {
 
 // mayHaveMoved reports whether the message may have left its group for a dead-letter queue.
 func (m *simMessage) mayHaveMoved(h *history) bool {
+	return h.mayBeMovedOut(m) || m.queue.spec.Settings.MaxReceiveCount > 0 && len(m.dead) > 0 || m.mayBeExhausted(h)
+}
+
+// mayBeExhausted reports whether the redrive policy may have applied to the message.
+func (m *simMessage) mayBeExhausted(h *history) bool {
 	maxReceives := m.queue.spec.Settings.MaxReceiveCount
-	return h.mayBeMovedOut(m) || maxReceives > 0 && (len(m.dead) > 0 || m.mayHaveCount(h, maxReceives))
+	return maxReceives > 0 && (m.mayHaveCount(h, maxReceives) || h.mayHavePausedLate(m))
 }

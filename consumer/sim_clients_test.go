@@ -255,6 +255,10 @@ func (r *receiver) settle(ctx context.Context, d *simDelivery) {
 	g = r.w.route(g, r.w.life(r.q))
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(50+r.rnd.IntN(6000))*time.Millisecond)
 	defer cancel()
+	if r.w.plan.pauses && r.rnd.IntN(3) == 0 {
+		r.undo(ctx, g, d)
+		return
+	}
 	switch r.rnd.IntN(8) {
 	case 0: // let the lease expire
 	case 1:
@@ -278,10 +282,14 @@ func (w *world) delete(ctx context.Context, g *gateway, d *simDelivery) verdict 
 }
 
 func (w *world) change(ctx context.Context, g *gateway, d *simDelivery, visibility time.Duration) {
-	c := &simChange{visibility: visibility}
+	w.changeWith(ctx, g, d, &simChange{visibility: visibility}, consumer.VisibilityChange{Handle: d.handle, Timeout: visibility})
+}
+
+// changeWith sends a visibility change for d, and records it as c.
+func (w *world) changeWith(ctx context.Context, g *gateway, d *simDelivery, c *simChange, change consumer.VisibilityChange) {
 	w.h.asking(func() { d.changes = append(d.changes, c) }, &c.request, g.name)
 	q := w.life(d.call.queue)
-	err := g.queue(q).ChangeVisibility(ctx, []consumer.VisibilityChange{{Handle: d.handle, Timeout: visibility}})[0]
+	err := g.queue(q).ChangeVisibility(ctx, []consumer.VisibilityChange{change})[0]
 	w.h.end(&c.request, w.verdict(q, d, err), err)
 }
 

@@ -46,6 +46,9 @@ const (
 	forgottenIDs exemption = "It also forgets the deduplication IDs, so a retried send can be delivered again."
 	// A message need not be delivered once it may have outlived the period that was in force (mayBeExpired).
 	expiry exemption = "A message expires when its `SentTimestamp` is older than `MessageRetentionPeriod`."
+	// A message that has paused may keep its receive count, or become a dead letter early, if its queue ever had a short
+	// retention (mayHavePausedLate).
+	latePause exemption = "Under a redrive policy, a paused message becomes a dead letter rather than expire."
 	// If the dead-letter queue was deleted, a dead letter may be gone with it. One whose move was not complete may be
 	// delivered or moved again (droppedBetween, mayBeInDeadLetters).
 	deletedTarget exemption = "M1 | The destination queue is deleted while a message is being moved to it. | The message can stay in its source queue although the destination had stored it."
@@ -60,7 +63,7 @@ func (exemption) covers(condition bool) bool { return condition }
 func TestExemptionsAreDocumented(t *testing.T) {
 	for file, exemptions := range map[string][]exemption{
 		"docs/edge-cases.md":      {reopenedPartition, lateReturn, ownMessageID, stalledWrite, missedPurge, twoGroups, deletedTarget, clockBehind},
-		"docs/guarantees.md":      {mayTakeEffect, repeatedSend, expiry, lateRetry, unreadIDs},
+		"docs/guarantees.md":      {mayTakeEffect, repeatedSend, expiry, lateRetry, unreadIDs, latePause},
 		"docs/troubleshooting.md": {forgottenIDs},
 	} {
 		page, err := os.ReadFile("../" + file)

@@ -114,13 +114,17 @@ type simDelivery struct {
 	at      place
 	handle  string
 	count   int
+	pauses  int
 	deletes []*request
 	changes []*simChange
 }
 
 type simChange struct {
 	request
-	visibility time.Duration
+	visibility time.Duration // 0 for an undo, which may end the lease at once
+	// undo means that the handle had receipt.UndoPrefix, and longestPause is the timeout of that request.
+	undo         bool
+	longestPause time.Duration
 }
 
 type simPurge struct {
@@ -354,7 +358,7 @@ func (h *history) received(r *simReceive, got []consumer.Received) []*simDeliver
 			m.queue, m.at = r.queue, place{g.Partition, g.Offset} // sent while the queue was being recreated
 		}
 		m.written = h.serverClock.RightTime(g.Written.UnixMilli())
-		d := &simDelivery{message: m, call: r, at: at, handle: g.Handle, count: g.ReceiveCount}
+		d := &simDelivery{message: m, call: r, at: at, handle: g.Handle, count: g.ReceiveCount, pauses: g.PauseCount}
 		r.got = append(r.got, d)
 		m.deliveries = append(m.deliveries, d)
 	}
@@ -403,7 +407,11 @@ func (h *history) timeline(messages ...*simMessage) string {
 				about(r, "delete %s count %d", name, d.count)
 			}
 			for _, c := range d.changes {
-				about(&c.request, "change %s count %d to %v", name, d.count, c.visibility)
+				if c.undo {
+					about(&c.request, "undo %s count %d, pausing up to %v", name, d.count, c.longestPause)
+				} else {
+					about(&c.request, "change %s count %d to %v", name, d.count, c.visibility)
+				}
 			}
 		}
 		for _, d := range m.dead {

@@ -21,6 +21,7 @@ func simFaults() []string {
 		staleGeneration, failedCatchUp, failedRaise, lostRaise, dropJournal, purgeInSplit, purgeInFailover, sendAtFormerOwner, reuseInBacklog,
 		sendAfterWriter, writerAfterSend, writerAfterWriter, otherQueueSecond, reuseBeforeExpiry, reuseAfterExpiry, reuseAfterPurge, droppedOnLoad,
 		noisyTakenOver, blockedTakenOver, bodiesAwaited, setClock, cancelledTurn,
+		pausedAcrossFailover, pausedInSplit, pausedAndPurged, pausedAndMoved, pausedAndEvicted,
 	}
 	for _, profile := range simProfiles() {
 		kinds = append(kinds, orderAcrossSplit(profile))

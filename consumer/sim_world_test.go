@@ -75,6 +75,7 @@ type plan struct {
 	purged     bool          // in the end the queues are purged rather than drained
 	crowds     bool          // each queue has a large group, and a client that backs off
 	purges     bool          // the FIFO queue is often purged during splits and failovers
+	pauses     bool          // the clients undo receives, and pause messages
 	oneTurn    bool          // a gateway has room for one large read, and those reads hang once
 	newIDs     int           // new producer IDs allowed per second
 	latency    time.Duration // of the topic server; with it, appends overlap
@@ -124,6 +125,7 @@ func (p *plan) addTraits(seed uint64) {
 	p.keepsOrder = seed%4 == 2
 	p.oneTurn = seed%3 == 1
 	p.purges = seed%4 == 3
+	p.pauses = seed%7 < 4
 	p.crowds = seed%4 == 1 && p.duration < 20*time.Minute // Backing off for that long takes most of a run's time.
 	if p.readQuota && p.backlog > 0 {
 		p.bodyCache = max(p.bodyCache, 8<<20) // A smaller cache would read a blob for each few messages.
