@@ -55,6 +55,9 @@ func checkCluster(ctx context.Context, cfg config.Config, out io.Writer, warn fu
 	if _, wrong := errors.AsType[*catalog.SettingsError](failed); wrong {
 		return catalogError(failed)
 	}
+	if err := declarationError(failed); err != nil {
+		return err
+	}
 
 	if err := p.print(out, failed == nil); err != nil {
 		return err
@@ -90,7 +93,7 @@ func (p *probe) checkRecorded(ctx context.Context, cfg config.Config) error {
 	err = catalog.Inspect(ctx, options, func(stored *catalog.Catalog) {
 		reviewDeclarations(ctx, cfg, stored, p.warn)
 		p.storedQueue(ctx, stored)
-		harmfulChange = checkChange(cfg, stored)
+		harmfulChange = cmp.Or(checkChange(cfg, stored), checkTargets(ctx, cfg, stored))
 	})
 	return cmp.Or(err, harmfulChange)
 }
@@ -144,7 +147,7 @@ func (p *probe) run(ctx context.Context, cfg config.Config) error {
 
 	if len(p.missing) == 0 { // Otherwise the comparison might wait for a catalog that it cannot read.
 		unread := p.checkRecorded(ctx, cfg)
-		if _, wrong := errors.AsType[*catalog.SettingsError](unread); wrong {
+		if _, wrong := errors.AsType[*catalog.SettingsError](unread); wrong || declarationError(unread) != nil {
 			return unread
 		}
 		if unread != nil && ctx.Err() == nil {

@@ -45,7 +45,11 @@ func checkDeclarations(ctx context.Context, cfg config.Config, startsEmpty bool,
 	var standIns []declare.Queue
 	for _, name := range undeclaredQueues(cfg) {
 		warn(fmt.Sprintf("the queue %q is used by a declaration, but is not declared: serve starts only if it exists", name))
-		standIns = append(standIns, declare.Queue{Name: name})
+		standIn := declare.Queue{Name: name}
+		if api.IsReceiveOnlyName(name) { // Only a standard queue of this name can be written to.
+			standIn.Attributes = map[string]string{api.AttrFifoQueue: "false"}
+		}
+		standIns = append(standIns, standIn)
 	}
 
 	return tryDeclarations(ctx, trial, standIns, func(err error) error {
@@ -66,7 +70,8 @@ func checkTargetTypes(queues config.Queues) error {
 		value := q.Attributes[api.AttrRedrivePolicy]
 		policy, _ := api.ParseRedrive(value) // checkSettings has validated it.
 		target := lastField(policy.TargetARN)
-		if declared[target] && api.IsFIFOName(target) != api.IsFIFOName(q.Name) {
+		hasEitherType := api.IsReceiveOnlyName(q.Name)
+		if declared[target] && !hasEitherType && api.IsFIFOName(target) != api.IsFIFOName(q.Name) {
 			return declarationError(&declare.QueueError{Queue: q.Name, Err: api.RedriveTargetType(value)})
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
 	"sqsgate/gateway/declare"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/topicd"
@@ -44,5 +46,22 @@ func TestCheckWarnsOfAConflictAndChangesNothing(t *testing.T) {
 	testcheck.Must(t, p.catalog.SNS().CatchUp(t.Context()))
 	if q, _ := p.catalog.Cached("jobs"); len(q.Attributes) != 1 {
 		t.Errorf("the attributes have changed to %v", q.Attributes)
+	}
+}
+
+func TestCheckRejectsASubscriptionOfAConsumer(t *testing.T) {
+	cluster, _ := startCluster(t, topicd.Options{})
+	p := startProcess(t, "--ydb", cluster)
+	testcheck.Must(t, p.server.Declarer().Declare(t.Context(), []declare.Queue{{Name: "orders"}}))
+	_, err := p.conn.Topics().AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
+		Path: "/local/orders", AddConsumers: []*Ydb_Topic.Consumer{{Name: "shop"}},
+	})
+	testcheck.Must(t, err)
+
+	path := filepath.Join(t.TempDir(), "sqsgate.yaml")
+	testcheck.Must(t, os.WriteFile(path, []byte("topics: [{name: news, subscriptions: [{queue: orders@shop}]}]"), 0o600))
+	status, output := runOn(t, cluster, "check", "--config", path)
+	if status != exitUsage || !strings.Contains(output, "declare it under queues") {
+		t.Errorf("status %d:\n%s", status, output)
 	}
 }

@@ -112,6 +112,8 @@ func TestCheckTriesTheDeclarations(t *testing.T) {
 		{"queues: [" + redrivenQueue("jobs", arn+"dead") + ", " + closed + "]", "RedriveAllowPolicy", "on an empty database"},
 		{"queues: [" + redrivenQueue("jobs.fifo", arn+"dead.fifo") + "]", "does not exist", `"dead.fifo" is used by a declaration`},
 		{"queues: [{name: clicks@look.fifo, attributes: {FifoQueue: true}}]", "", ""},
+		{"queues: [" + redrivenQueue("clicks@look.fifo", arn+"dead.fifo") + ", {name: dead.fifo}]", "", ""},
+		{"queues: [{name: clicks@look.fifo, attributes: {FifoQueue: false}}]", "", ""},
 		{"topics: [{name: news, subscriptions: [{queue: jbos}]}]", "does not exist", `"jbos" is used by a declaration`},
 		{"topics: [{name: news, attributes: {YdbTopic: clicks}}]", "does not exist", "on an empty database"},
 		{"queues: [" + redrivenQueue("jobs", "dead") + "]\ntopics: [{name: news, attributes: {YdbTopic: clicks}}]", "Invalid value for deadLetterTargetArn", ""},

@@ -59,6 +59,15 @@ func reviewDeclarations(ctx context.Context, cfg config.Config, stored *catalog.
 	}
 }
 
+// checkTargets rejects a declared subscription that serve would reject, because its queue is only a consumer. The
+// declarations must be valid.
+func checkTargets(ctx context.Context, cfg config.Config, stored *catalog.Catalog) error {
+	queues, _ := declarations(cfg)
+	options := reviewOptions(cfg)
+	options.Catalog = stored
+	return declare.CheckTargets(ctx, options, queues, cfg.SNSTopics)
+}
+
 // checkChange rejects settings that differ from the recorded ones in a way that would disconnect a subscription or lift
 // a Deny. The error is a *catalog.SettingsError. The declarations must be valid.
 func checkChange(cfg config.Config, stored *catalog.Catalog) error {
