@@ -13,7 +13,7 @@ import (
 )
 
 // A non-default consumer that already exists may belong to another application. It becomes a queue only if CreateQueue
-// or a declaration claims it. Such a queue has no journal until it is loaded, so an earlier deletion leaves the consumer.
+// or a declaration claims it. The consumer outlives that queue.
 
 var (
 	// ErrOnlyConsumer is the ErrNotFound of a name whose topic and consumer exist.
@@ -37,6 +37,7 @@ func (c *creator) createOnConsumer(ctx context.Context, want *wantedQueue, r rep
 	}
 
 	r.Bound = true
+	r.Origin = replica.Found
 	r.TopicCreated = ydb.TopicID(t.GetSelf())
 	if r.Changefeed, err = c.server.IsChangefeed(ctx, want.topic); err != nil {
 		return e, err
@@ -47,7 +48,7 @@ func (c *creator) createOnConsumer(ctx context.Context, want *wantedQueue, r rep
 
 	err = c.confirmFound(ctx, &e, t)
 	if err == nil {
-		err = c.claim(ctx, &e, t)
+		err = c.claim(ctx, &e, t, replica.Found)
 	}
 	if errors.Is(err, ErrNotFound) {
 		return e, errTryAgain
@@ -63,6 +64,7 @@ func (c *creator) prepareConsumer(ctx context.Context, want *wantedQueue, r *rep
 	e := replica.Entry{
 		Name: r.Name, Topic: want.topic, Consumer: want.consumer, TopicCreated: r.TopicCreated, Incarnation: r.Incarnation,
 		FIFO: r.FIFO, FlatJournal: true, IDSalt: r.IDSalt, Changefeed: r.Changefeed, Attributes: r.Set,
+		Origin: r.Origin,
 	}
 
 	// The queue's mark must not have to wait for the consumer's start time.
@@ -85,22 +87,54 @@ func (c *creator) prepareConsumer(ctx context.Context, want *wantedQueue, r *rep
 	return err
 }
 
-// claim records that the non-default consumer of e on the topic t is the queue's, and marks it. It returns ErrNotFound if
-// the queue has left the catalog.
-func (c *creator) claim(ctx context.Context, e *replica.Entry, t *Ydb_Topic.DescribeTopicResult) error {
-	if !e.Claimed && e.Consumer != c.names.Consumer {
-		o, err := c.log.Append(ctx, replica.Record{Op: replica.OpSet, Name: e.Name, Incarnation: e.Incarnation, Claimed: true})
-		if err != nil {
-			return err
-		}
-		if o.Verdict != replica.Applied {
-			return ErrNotFound
-		}
-		*e = o.Entry
-		c.watch.makeDue(&e.Queue)
+// isGateways reports whether a consumer shows that a gateway has added it. c may be nil.
+func isGateways(c *Ydb_Topic.Consumer) bool {
+	return ydb.AddedByGateway(c) || ydb.IsQueueConsumerName(c.GetName())
+}
+
+// originIf returns the Origin of the consumer of e, given whether a gateway has added that.
+func originIf(added bool, e *replica.Entry) replica.Origin {
+	switch {
+	case !e.HasNamedConsumer():
+		return ""
+	case added:
+		return replica.Added
+	}
+	return replica.Found
+}
+
+// claim records that the consumer of e on the topic t is the queue's and has this origin, and marks it. It returns
+// ErrNotFound if the queue has left the catalog.
+func (c *creator) claim(ctx context.Context, e *replica.Entry, t *Ydb_Topic.DescribeTopicResult, origin replica.Origin) error {
+	// A claim would rule out a consumer with a current reader's mark, so it waits until the queue's mark hides that.
+	consumer := ydb.ConsumerOf(t, e.Consumer)
+	awaitsMark := ydb.AddedByReader(consumer) && !ydb.HasTimedReaderMark(consumer)
+	if err := c.recordOrigin(ctx, e, origin, origin != replica.Added && !awaitsMark); err != nil {
+		return err
+	}
+	c.watch.markConsumer(ctx, e, t)
+	return nil
+}
+
+// recordOrigin stores the Origin and the flag Claimed of a non-default consumer, unless e has them already. It updates
+// e, or returns ErrNotFound if the queue has left the catalog.
+func (c *creator) recordOrigin(ctx context.Context, e *replica.Entry, origin replica.Origin, claimed bool) error {
+	isRecorded := e.Origin != "" && (e.Claimed || !claimed)
+	if isRecorded || !e.HasNamedConsumer() {
+		return nil
 	}
 
-	c.watch.markConsumer(ctx, e, t)
+	o, err := c.log.Append(ctx, replica.Record{
+		Op: replica.OpSet, Name: e.Name, Incarnation: e.Incarnation, Origin: origin, Claimed: claimed,
+	})
+	if err != nil {
+		return err
+	}
+	if o.Verdict != replica.Applied {
+		return ErrNotFound
+	}
+	*e = o.Entry
+	c.watch.makeDue(&e.Queue)
 	return nil
 }
 
@@ -110,26 +144,38 @@ func (c *Catalog) Claim(ctx context.Context, q *Queue) error {
 	if ydb.IsQueueConsumerName(q.Consumer) {
 		return nil
 	}
-	t, err := c.server.Describe(ctx, q.Topic)
-	consumer := ydb.ConsumerOf(t, q.Consumer)
-	if err != nil || consumer == nil || ydb.AddedByGateway(consumer) {
-		return err
-	}
 
-	e, found := c.log.Entry(q.Name)
-	switch {
-	case !found:
-		err = ErrNotFound
-	case c.IsReader(q.Topic, consumer) && c.IsUntouched(ctx, q):
-		return errReadersConsumer
-	default:
-		err = c.creator.claim(ctx, &e, t)
+	err := ErrNotFound
+	if e, found := c.log.Entry(q.Name); found {
+		err = c.claimExisting(ctx, &e)
 	}
 	if errors.Is(err, ErrNotFound) { // The next attempt creates the queue.
 		return unavailable(fmt.Errorf("queue %s was removed while its consumer was being claimed", q.Name))
 	}
-	if err == nil {
-		c.watch.keepUnread(ctx, &e, keepCheckWait)
-	}
 	return err
+}
+
+func (c *Catalog) claimExisting(ctx context.Context, e *replica.Entry) error {
+	if e.Origin == replica.Added {
+		return nil
+	}
+	t, err := c.server.Describe(ctx, e.Topic)
+	consumer := ydb.ConsumerOf(t, e.Consumer)
+	if err != nil || consumer == nil || ydb.AddedByGateway(consumer) {
+		return err
+	}
+
+	origin, err := c.ownership.originOf(ctx, e, consumer)
+	if err != nil {
+		return asUnavailable(err)
+	}
+	if c.IsReader(e.Topic, consumer) && (origin != replica.OfReader || c.IsUntouched(ctx, &e.Queue)) {
+		return errReadersConsumer
+	}
+
+	if err := c.creator.claim(ctx, e, t, origin); err != nil {
+		return err
+	}
+	c.watch.keepUnread(ctx, e, keepCheckWait)
+	return nil
 }

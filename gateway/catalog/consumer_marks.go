@@ -23,20 +23,35 @@ var errFutureStart = errors.New("its start time (read_from) lies in the future")
 // an SNS topic or YDB itself. It does no I/O.
 func (c *Catalog) IsReader(topic string, consumer *Ydb_Topic.Consumer) bool {
 	name := consumer.GetName()
-	if name == c.names.Consumer || name == ydb.CompactionConsumer || ydb.IsQueueConsumer(consumer) || ydb.Shared(consumer) {
+	hasMark := ydb.AddedByReader(consumer)
+	isDefault := name == c.names.Consumer && !hasMark
+	if isDefault || name == ydb.CompactionConsumer || ydb.IsQueueConsumer(consumer) || ydb.Shared(consumer) {
 		return false
 	}
 
-	// An earlier release may have left an entry on a reader's consumer; see migrate_looked_up.go.
+	// An earlier release may have left an unclaimed entry on a reader's consumer; see migrate_looked_up.go.
 	return !slices.ContainsFunc(c.log.EntriesOn(topic), func(e replica.Entry) bool {
-		return e.Consumer == name && (e.Claimed || !ydb.AddedByReader(consumer))
+		return e.Consumer == name && !e.IsReplacedBy(consumer) && (e.Claimed || !hasMark)
 	})
+}
+
+// IsReplacedBy returns a function that reports whether a consumer with the name of that of q is a reader's instead. The
+// function does no I/O. It uses the current entry, because a queue can be loaded before its Origin is stored.
+func (c *Catalog) IsReplacedBy(q *Queue) func(*Ydb_Topic.Consumer) bool {
+	name := q.Name
+	return func(consumer *Ydb_Topic.Consumer) bool {
+		if !ydb.AddedByReader(consumer) {
+			return false
+		}
+		e, found := c.log.Entry(name)
+		return !found || e.IsReplacedBy(consumer)
+	}
 }
 
 // markConsumer marks the consumer of e on the topic t. After a failure, the periodic check tries again.
 func (w *retentionWatch) markConsumer(ctx context.Context, e *replica.Entry, t *Ydb_Topic.DescribeTopicResult) {
 	consumer := ydb.ConsumerOf(t, e.Consumer)
-	if ydb.IsQueueConsumer(consumer) {
+	if ydb.IsQueueConsumer(consumer) || e.IsReplacedBy(consumer) {
 		return
 	}
 
@@ -87,7 +102,7 @@ func (c *Catalog) commitHidden(ctx context.Context, q *Queue) error {
 	return (&Readers{Queue: *q, catalog: c}).Move(ctx, q.Consumer, d, next, next)
 }
 
-// unmark returns the consumer of a queue that is deleted unused to its readers.
+// unmark returns the consumer of a queue that is being deleted to its readers.
 func (d *deleter) unmark(ctx context.Context, e *replica.Entry) error {
 	err := d.server.Change(ctx, e.Topic, func(t *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
 		if !e.IsOn(t) || !ydb.HasQueueMark(ydb.ConsumerOf(t, e.Consumer)) {

@@ -64,5 +64,5 @@ func (c *Catalog) AssumeLogRetention(kept time.Duration) { c.log.SetRetention(ke
 func (c *Catalog) CheckRetention(ctx context.Context, name string) {
 	e, _ := c.log.Entry(name)
 	c.watch.makeDue(&e.Queue)
-	c.watch.keepUnread(ctx, &e, objectTimeout)
+	c.watch.check(ctx, &e)
 }

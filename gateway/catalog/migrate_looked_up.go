@@ -1,7 +1,8 @@
 package catalog
 
-// Up to release 0.22, any request that named an existing non-default consumer recorded a queue for it. This file reads
-// those entries. It claims the ones that anybody may have meant as queues, and unlists the others.
+// Releases up to 0.23 did not store where the consumer of a queue had come from. Up to release 0.22, any request that
+// named an existing non-default consumer even recorded a queue for it. This file reads those entries. It stores the
+// Origin of the ones that anybody may have meant as queues, and unlists the others.
 
 import (
 	"cmp"
@@ -18,29 +19,64 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// isUnclaimed reports whether e is a queue with a non-default consumer that no record has claimed.
-func (o *ownership) isUnclaimed(e *replica.Entry) bool {
-	return e.Bound && e.SNS == nil && !e.Claimed && o.hasNamedConsumer(&e.Queue)
+// isUnsettled reports whether e is a queue whose Origin is not stored, or which may still share a reader's consumer.
+func isUnsettled(e *replica.Entry) bool {
+	isOpen := e.Origin == "" || (e.Origin == replica.OfReader && !e.Claimed)
+	return e.Bound && e.HasNamedConsumer() && isOpen
 }
 
 // mayBeLookedUp reports whether the consumer of e on the topic t is possibly external, and must not be altered.
-func (w *retentionWatch) mayBeLookedUp(e *replica.Entry, t *Ydb_Topic.DescribeTopicResult) bool {
-	return w.ownership.isUnclaimed(e) && !ydb.IsQueueConsumer(ydb.ConsumerOf(t, e.Consumer))
+func mayBeLookedUp(e *replica.Entry, t *Ydb_Topic.DescribeTopicResult) bool {
+	return isUnsettled(e) && !e.Claimed && !ydb.IsQueueConsumer(ydb.ConsumerOf(t, e.Consumer))
 }
 
-// settleLookedUp checks each unclaimed queue once in every keepCheckInterval.
+// originOf returns the Origin of e, and infers one that is not stored. c is the consumer of the entry's name, or nil. The
+// result is empty for the default consumer, and for a missing one of which nothing is known.
+func (o *ownership) originOf(ctx context.Context, e *replica.Entry, c *Ydb_Topic.Consumer) (replica.Origin, error) {
+	switch {
+	case e.Origin != "" || !e.HasNamedConsumer():
+		return e.Origin, nil
+	case ydb.AddedByGateway(c) && !e.Claimed:
+		return replica.Added, nil
+	case ydb.HasTimedReaderMark(c):
+		return replica.OfReader, nil
+	}
+
+	// Releases up to 0.20 did not mark the consumers that they added. Only a former default consumer can be recognized.
+	mayBeFormerDefault := ydb.IsQueueConsumerName(e.Consumer) && mayHaveCreatedTopic(&e.Queue)
+	isLost := c == nil || ydb.AddedByReader(c)
+	if !mayBeFormerDefault && (e.Claimed || !isLost) {
+		return replica.Found, nil
+	}
+
+	// A gateway creates the journal together with a consumer that it adds.
+	switch neverLoaded, err := o.neverLoaded(ctx, &e.Queue); {
+	case err != nil:
+		return "", err
+	case !neverLoaded:
+		return replica.Added, nil
+	case c == nil:
+		return "", nil
+	case ydb.AddedByReader(c):
+		return replica.OfReader, nil
+	}
+	return replica.Found, nil
+}
+
+// settleLookedUp checks each unsettled queue once in every keepCheckInterval.
 func (w *scanner) settleLookedUp(ctx context.Context) (failed []error) {
 	maps.DeleteFunc(w.settled, func(_ uint64, at time.Time) bool { return time.Since(at) >= keepCheckInterval })
 	var due []replica.Entry
 	w.log.Visit(func(entries map[string]replica.Entry) {
 		for name := range entries {
-			if e := entries[name]; w.ownership.isUnclaimed(&e) && w.settled[e.Incarnation].IsZero() {
+			if e := entries[name]; isUnsettled(&e) && w.settled[e.Incarnation].IsZero() {
 				due = append(due, e)
 			}
 		}
 	})
 
-	for i := 0; i < len(due) && ctx.Err() == nil; i++ {
+	// While the log accepts no writes, a record would only hold the lock that DeleteQueue needs to free space.
+	for i := 0; i < len(due) && ctx.Err() == nil && w.log.Writable() == nil; i++ {
 		e := &due[i]
 		err := w.locked(ctx, e.Name, func(ctx context.Context) error { return w.settle(ctx, e) })
 		if err == nil || rejected(err) || ydb.Denied(err) {
@@ -51,23 +87,32 @@ func (w *scanner) settleLookedUp(ctx context.Context) (failed []error) {
 	return failed
 }
 
+// settle stores the Origin of e and marks its consumer, or unlists a queue that nobody has asked for.
 func (w *scanner) settle(ctx context.Context, e *replica.Entry) error {
 	t, err := w.server.Describe(ctx, e.Topic)
-	consumer := ydb.ConsumerOf(t, e.Consumer)
-	if err != nil || !e.IsOn(t) || ydb.AddedByGateway(consumer) {
+	if err != nil || t == nil || !ydb.SameTopic(e.TopicCreated, ydb.TopicID(t.GetSelf())) {
 		return err
+	}
+	consumer := ydb.ConsumerOf(t, e.Consumer)
+	origin, err := w.ownership.originOf(ctx, e, consumer)
+	switch {
+	case err != nil || origin == "":
+		return err
+	case origin == replica.Added || !e.IsOn(t):
+		return w.creator.recordOrigin(ctx, e, origin, false)
 	}
 
 	neverLoaded, err := w.ownership.neverLoaded(ctx, &e.Queue)
+	isUntouched := neverLoaded && e.Attributes[attrRetention] == ""
 	switch {
 	case err != nil:
 		return err
 	case neverLoaded && !w.isWanted(e, consumer):
 		return w.unlistLookedUp(ctx, e, t)
-	case neverLoaded && ydb.AddedByReader(consumer) && e.Attributes[attrRetention] == "": // A mark would lock out a working reader.
-		return nil
+	case isUntouched && ydb.AddedByReader(consumer): // A mark would lock out a working reader.
+		return w.creator.recordOrigin(ctx, e, origin, false)
 	}
-	return w.creator.claim(ctx, e, t)
+	return w.creator.claim(ctx, e, t, origin)
 }
 
 // isWanted reports whether anything shows that e, whose consumer is c, was meant as a queue.
@@ -80,7 +125,8 @@ func (w *scanner) isWanted(e *replica.Entry, c *Ydb_Topic.Consumer) bool {
 	// On another application's topic, a consumer has got this period only from CreateQueue, a declaration or a receive.
 	wasCreated := !e.OnOwnTopic() && c.GetAvailabilityPeriod().AsDuration() == defaultAvailability
 	hasTask := slices.ContainsFunc(w.log.ActiveTasks(), func(t Task) bool { return t.Source == e.Name || t.Destination == e.Name })
-	return len(attributes)+len(e.Tags) > 0 || e.Claimed || ydb.IsQueueConsumer(c) || wasCreated || hasTask || w.isNamed(e.Name)
+	hasSettings := len(attributes)+len(e.Tags) > 0
+	return hasSettings || e.Claimed || ydb.IsQueueConsumer(c) || wasCreated || hasTask || w.isNamed(e.Name)
 }
 
 // unlistLookedUp takes e out of the catalog, and leaves its consumer unchanged. Another gateway may have just begun to use

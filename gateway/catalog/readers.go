@@ -87,8 +87,11 @@ func (r *Readers) KeepsTopic(reader string) bool {
 // Drop removes the consumer of one of r.Names, and reports whether the topic is gone too.
 func (r *Readers) Drop(ctx context.Context, reader string) (topicDropped bool, err error) {
 	c := r.catalog
-	name := c.names.Name(r.Queue.Topic) + "@" + reader
-	if e, found := c.log.Entry(name); found { // See migrate_looked_up.go.
+	name := c.names.Name(r.Queue.Topic)
+	if reader != c.names.Consumer {
+		name += "@" + reader
+	}
+	if e, found := c.log.Entry(name); found { // That queue has lost its consumer, or comes from a mere lookup.
 		if _, err := c.deleter.unlist(ctx, e); err != nil && !errors.Is(err, ErrNotFound) {
 			return false, err
 		}
@@ -112,7 +115,10 @@ func (r *Readers) Drop(ctx context.Context, reader string) (topicDropped bool, e
 
 // dropTopic drops the topic as the deletion of the named queue would, and describes what is left.
 func (r *Readers) dropTopic(ctx context.Context, name, reader string) (*Ydb_Topic.DescribeTopicResult, error) {
-	e := replica.Entry{Name: name, Topic: r.Queue.Topic, Consumer: reader, TopicCreated: r.Queue.TopicCreated, IDSalt: r.Queue.IDSalt}
+	e := replica.Entry{
+		Name: name, Topic: r.Queue.Topic, TopicCreated: r.Queue.TopicCreated, IDSalt: r.Queue.IDSalt,
+		Consumer: reader, Origin: replica.Abandoned,
+	}
 	err := r.catalog.deleter.discard(ctx, e, e.TopicCreated, false)
 	if ydb.DiskFull(err) { // The drop cannot be announced, but neither can a new queue be created on the topic.
 		err = r.catalog.deleter.dropData(ctx, e, time.Now().Add(dropTime))
@@ -126,8 +132,12 @@ func (r *Readers) dropTopic(ctx context.Context, name, reader string) (*Ydb_Topi
 // deleteAndNoteKeepers is deleter.deleteResolved, but also logs the readers for which a gateway's topic stays.
 func (c *Catalog) deleteAndNoteKeepers(ctx context.Context, e replica.Entry, last *ydb.Description, sparesTopic bool) (Queue, error) {
 	q, err := c.deleter.deleteResolved(ctx, e, last, sparesTopic)
-	if err != nil || !ownsTopic(&e, last.Topic) {
+	if err != nil {
+		c.watch.makeDue(&e.Queue) // The queue may have lost its consumer, or that consumer's mark.
 		return q, err
+	}
+	if !ownsTopic(&e, last.Topic) {
+		return q, nil
 	}
 
 	if names := c.readerNames(e.Topic, last.Topic); len(names) > 0 {

@@ -90,11 +90,15 @@ func ReaderMark() map[string]string { return map[string]string{versionAttribute:
 
 // AddedByReader reports whether c has a reader's mark, and no mark of a queue. c may be nil.
 func AddedByReader(c *Ydb_Topic.Consumer) bool {
-	version := c.GetAttributes()[versionAttribute]
-	began, _ := strconv.ParseInt(version, 10, 64) // Anything but a number counts as no mark.
+	hasMark := c.GetAttributes()[versionAttribute] == readerVersion || HasTimedReaderMark(c)
+	return hasMark && !IsQueueConsumer(c)
+}
+
+// HasTimedReaderMark reports whether c has a reader's mark of release 0.22, with or without a queue's. c may be nil.
+func HasTimedReaderMark(c *Ydb_Topic.Consumer) bool {
+	began, _ := strconv.ParseInt(c.GetAttributes()[versionAttribute], 10, 64) // Anything but a number is no mark.
 	readFrom := c.GetReadFrom().GetSeconds()
-	hasTimedMark := began >= firstTimedVersion || (readFrom >= firstTimedReadFrom && readFrom <= lastTimedReadFrom)
-	return (version == readerVersion || hasTimedMark) && !IsQueueConsumer(c)
+	return began >= firstTimedVersion || (readFrom >= firstTimedReadFrom && readFrom <= lastTimedReadFrom)
 }
 
 // ClearReadFrom returns the change that removes a consumer's start time.

@@ -143,7 +143,7 @@ func TestFailedCreateQueueLeavesTheConsumer(t *testing.T) {
 	}
 }
 
-func TestDeleteQueueKeepsAConsumerThatWasNeverLoaded(t *testing.T) {
+func TestDeleteQueueKeepsAConsumerThatNoGatewayHasAdded(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*catalog.Options){
 		"defaults":                      nil,
@@ -173,7 +173,7 @@ func TestDeleteQueueKeepsAConsumerThatWasNeverLoaded(t *testing.T) {
 					t.Errorf("the catalog still has %q", left)
 				}
 				s.WantConsumers("/local/single", "shop")
-				s.WantConsumers("/local/orders", "counted", "limited")
+				s.WantConsumers("/local/orders", "counted", "limited", "received")
 				for _, c := range s.DescribeYDBTopic("/local/orders").GetConsumers() {
 					if c.GetReadFrom().GetSeconds() != 0 {
 						t.Errorf("the consumer %v still has a mark", c)
@@ -182,18 +182,6 @@ func TestDeleteQueueKeepsAConsumerThatWasNeverLoaded(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestConsumerOfUnknownUseIsNotDeleted(t *testing.T) {
-	t.Parallel()
-	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
-		s.CreateYDBTopic("/local/orders", 1, "shop")
-		s.CreateQueue("orders@shop", nil)
-		defer s.RejectJournal("orders@shop", Ydb.StatusIds_UNAUTHORIZED)()
-
-		s.WantError("DeleteQueue", object{"QueueUrl": "orders@shop"}, http.StatusServiceUnavailable, "")
-		s.WantConsumers("/local/orders", "shop")
-	})
 }
 
 func TestTopicPeriodFallsOnlyIfNoOtherApplicationCanNeedIt(t *testing.T) {
@@ -253,8 +241,9 @@ func TestDeleteDialogSaysWhetherTheConsumerStays(t *testing.T) {
 		s.CreateQueue("q@shop", nil)
 
 		v := s.OpenConsole(console.Options{})
-		v.WantPage(http.StatusOK, "/ui/queues/q@shop", "Only the queue's attributes and tags are deleted")
 		s.Receive("q@shop", nil)
-		v.WantPage(http.StatusOK, "/ui/queues/q@shop", "Only the consumer shop is removed")
+		v.WantPage(http.StatusOK, "/ui/queues/q@shop", "Only the queue's attributes and tags are deleted")
+		s.CreateQueue("q@added", nil)
+		v.WantPage(http.StatusOK, "/ui/queues/q@added", "Only the consumer added is removed")
 	})
 }

@@ -184,9 +184,7 @@ func TestConsumersOfOneTopic(t *testing.T) {
 		if got := s.Drain(q); !slices.Equal(slices.Sorted(slices.Values(got)), want) {
 			t.Errorf("received %q by the default consumer", got)
 		}
-		if topic := s.DescribeYDBTopic("/local/orders"); len(topic.GetConsumers()) != 2 {
-			t.Errorf("consumers %v after one was deleted", topic.GetConsumers())
-		}
+		s.WantConsumers("/local/orders", "b", "c", teststack.DefaultConsumer) // No gateway has added b.
 		if code := s.ErrorCode("ReceiveMessage", object{"QueueUrl": b}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 			t.Errorf("the deleted one: %s", code)
 		}

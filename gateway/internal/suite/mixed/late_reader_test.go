@@ -13,6 +13,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	sdk "github.com/ydb-platform/ydb-go-sdk/v3"
 
+	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/teststack"
@@ -174,19 +175,32 @@ func TestDeleteQueueLeavesAReadersConsumerThatHasReplacedItsOwn(t *testing.T) {
 	})
 }
 
-func TestDeleteQueueDropsADefaultConsumerThatAReaderHasAdded(t *testing.T) {
+func TestDefaultConsumerThatAReaderHasAddedIsNoQueue(t *testing.T) {
 	t.Parallel()
-	opts := teststack.Options{Log: new(testcheck.Log), Catalog: func(o *catalog.Options) { o.Consumer = "main" }}
-	runLibrary(t, opts, topicclient.Zstd, object{}, func(_ *testing.T, l library) {
-		l.CreateYDBTopic("/local/q", 1)
-		l.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", AddConsumers: []*Ydb_Topic.Consumer{{Name: "main", Attributes: ydb.ReaderMark()}}})
-		restore := l.server.Control.Intercept(teststack.FailCalls("AlterTopic", "")) // The consumer keeps the reader's mark.
-		l.Send("q", "old")
-		restore()
+	opts := teststack.Options{Log: new(testcheck.Log), Catalog: func(o *catalog.Options) { o.Consumer = "ledger" }}
+	runLibrary(t, opts, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+		l.CreateQueue(libraryQueue+"@other", object{"FifoQueue": "true"})
+		l.sendInOrder("event")
+		l.dropLedgerInYDB()
+		l.addLedgerAsReader()
+		testcheck.Sleep(time.Minute) // The send has loaded the queue.
 
-		l.Call("DeleteQueue", object{"QueueUrl": "q"})
-		l.WantError("GetQueueUrl", object{"QueueName": "q"}, http.StatusBadRequest, "QueueDoesNotExist")
+		l.WantError("ReceiveMessage", object{"QueueUrl": libraryQueue}, http.StatusBadRequest, "QueueDoesNotExist")
+		testcheck.Sleep(2 * time.Hour) // The queue can no longer be restored.
+		l.WantError("DeleteQueue", object{"QueueUrl": libraryQueue}, http.StatusBadRequest, "sqsgate readers")
+		l.wantLedger(t, topicclient.ReaderOptions{}, "event")
+
+		l.Call("DeleteQueue", object{"QueueUrl": libraryQueue + "@other"})
+		l.AdminCall(http.MethodPost, libraryQueue+"/readers/drop?reader=ledger", new(admin.ReaderResult))
+		l.wantNoTopic(t)
 	})
+}
+
+func (l library) wantNoTopic(t *testing.T) {
+	t.Helper()
+	if _, err := l.db.Topic().Describe(t.Context(), libraryTopic); !sdk.IsOperationErrorSchemeError(err) {
+		t.Errorf("DescribeTopic has returned %v, want a missing topic", err)
+	}
 }
 
 func TestResumedDeletionTrustsNoDescriptionThatLacksItsConsumer(t *testing.T) {
@@ -212,20 +226,16 @@ func TestUnfinishedDeletionTakesItsOwnConsumerForNoReaders(t *testing.T) {
 	t.Parallel()
 	for range 5 {
 		opts := teststack.Options{Profile: topicd.ProfileNewest, Log: new(testcheck.Log)}
+		opts.Catalog = func(o *catalog.Options) { o.Consumer = "ledger" }
 		runLibrary(t, opts, topicclient.Zstd, object{}, func(t *testing.T, l library) {
-			l.addLedgerInYDB()
-			l.Call("CreateQueue", createLedgerQueue())
-			l.sendInOrder("event")
-			l.WantDrained(claimedLedger, "event")
-			l.Call("DeleteQueue", object{"QueueUrl": libraryQueue})
+			l.dropLedgerInYDB()
+			l.addLedgerInYDB() // The default consumer now lacks a gateway's mark.
 
 			restore := l.server.Control.Intercept(teststack.FailCalls("DropTopic", ""))
-			l.Call("DeleteQueue", object{"QueueUrl": claimedLedger})
+			l.Call("DeleteQueue", object{"QueueUrl": libraryQueue})
 			restore()
 			testcheck.Sleep(5 * time.Minute)
-			if _, err := l.db.Topic().Describe(t.Context(), libraryTopic); !sdk.IsOperationErrorSchemeError(err) {
-				t.Errorf("DescribeTopic has returned %v, want a missing topic", err)
-			}
+			l.wantNoTopic(t)
 		})
 	}
 }

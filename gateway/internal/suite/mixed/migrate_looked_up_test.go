@@ -143,3 +143,70 @@ func TestEntryThatIsTaggedWhileItIsUnlistedReturns(t *testing.T) {
 		}
 	})
 }
+
+func TestConsumerOfUnknownOriginIsNotDeleted(t *testing.T) {
+	t.Parallel()
+	runBesideLookup(t, teststack.Options{}, &Ydb_Topic.Consumer{Name: "shop"}, func(_ *testing.T, s *teststack.Stack) {
+		s.Receive("q@shop", nil)
+		s.Call("DeleteQueue", object{"QueueUrl": "q@shop"})
+		s.WantConsumers("/local/q", "shop")
+	})
+}
+
+// A snapshot of release 0.23 has such entries too, because that release drops their origin.
+func TestEntryOfAnEarlierReleaseTakesNoLaterReadersConsumer(t *testing.T) {
+	t.Parallel()
+	use := func(s *teststack.Stack) { s.Receive("q@shop", object{"VisibilityTimeout": 0}) }
+	claim := func(s *teststack.Stack) { writeAsEarlierGateway(s, "set", `"claimed":true`) }
+	timedMark := map[string]string{"_version": "1700000000"}
+	for name, c := range map[string]struct {
+		marks map[string]string
+		then  func(*teststack.Stack)
+	}{
+		"added":                  {ydb.GatewayMark(), use},
+		"used":                   {nil, use},
+		"claimed":                {nil, claim},
+		"claimed from a reader":  {timedMark, claim},
+		"claimed from a gateway": {ydb.GatewayMark(), claim},
+	} {
+		for _, scanned := range []string{"before the drop", "after the drop", "after the reader"} {
+			t.Run(name+"/scanned "+scanned, func(t *testing.T) {
+				shop := &Ydb_Topic.Consumer{Name: "shop", Attributes: c.marks}
+				runBesideLookup(t, teststack.Options{}, shop, func(_ *testing.T, s *teststack.Stack) {
+					scan := func(step string) {
+						if step == scanned {
+							testcheck.Elapse(30 * time.Second)
+						}
+					}
+					c.then(s)
+					scan("before the drop")
+					s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", DropConsumers: []string{"shop"}})
+					scan("after the drop")
+					addShop(s, &Ydb_Topic.Consumer{Name: "shop", Attributes: ydb.ReaderMark()})
+
+					s.WantError("CreateQueue", object{"QueueName": "q@shop"}, http.StatusBadRequest, "belongs to a topicclient reader")
+					testcheck.Elapse(20 * time.Minute)
+					wantShop(s, false, false)
+				})
+			})
+		}
+	}
+}
+
+func TestQueueOnAReadersConsumerSurvivesTheResetOfItsMark(t *testing.T) {
+	t.Parallel()
+	shop := &Ydb_Topic.Consumer{Name: "shop", Attributes: map[string]string{"_version": "1700000000"}}
+	runBesideLookup(t, teststack.Options{}, shop, func(_ *testing.T, s *teststack.Stack) {
+		s.Receive("q@shop", object{"VisibilityTimeout": 0})
+		wantShop(s, true, true)
+
+		reset := []*Ydb_Topic.AlterConsumer{ydb.ClearReadFrom("shop")}
+		s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", AlterConsumers: reset})
+		s.WantDrained("q@shop", "m")
+		testcheck.Elapse(15 * time.Minute)
+		wantShop(s, true, true)
+
+		s.Call("DeleteQueue", object{"QueueUrl": "q@shop"})
+		s.WantConsumers("/local/q", "shop")
+	})
+}
