@@ -249,7 +249,8 @@ func (w *simulation) drop(topic string) {
 	w.t.Errorf("cannot drop %s", topic)
 }
 
-// observe makes a gateway's call. It reports a drop of the application's topic, and notes a topic that is created late.
+// observe makes a gateway's call. It reports harm to the application's topic or to a reader's consumer, and notes a
+// topic that is created late.
 func (g *simGateway) observe(request any, call func() error) error {
 	w := g.w
 	switch req := request.(type) {
@@ -258,6 +259,8 @@ func (g *simGateway) observe(request any, call func() error) error {
 		if _, foreign := w.foreign.Load(ydb.TopicID(w.entry(req.GetPath()))); foreign {
 			w.t.Errorf("%s drops the application's topic %s", g.name, req.GetPath())
 		}
+	case *Ydb_Topic.AlterTopicRequest:
+		g.checkSparesReader(req)
 	case *Ydb_Topic.CreateTopicRequest:
 		defer w.lockTopics()()
 		incarnation, _ := g.creating.Load(req.GetPath())

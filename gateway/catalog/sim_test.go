@@ -39,7 +39,8 @@ var (
 // version of YDB, whose descriptions may fail or be incomplete, and whose drops may have no effect.
 // Another application's directory is private. Every response must stay true:
 // a created queue keeps its topic and journal until it is deleted, and a deleted queue
-// loses both and does not reappear. Further paths are shared with another application; see simContest.
+// loses both and does not reappear. Further paths are shared with another application; see simContest
+// and simReaders.
 func TestSimulation(t *testing.T) {
 	testsize.Long(t)
 	var hits testfault.Hits
@@ -54,7 +55,8 @@ func TestSimulation(t *testing.T) {
 	if ran >= 40 {
 		hits.Require(t, "stall before a stream", "stall before a request", "stall before a response", "restart during a call",
 			"IncompleteDescriptions", "FailLookups", "SkipChanges", "FailChangeLookups", "DenyDirectory",
-			"own topic", "foreign topic", "denied creation", "topic created during a creation", "own topic replaced")
+			"own topic", "foreign topic", "denied creation", "topic created during a creation", "own topic replaced",
+			"reader under the name of a queue")
 	}
 }
 
@@ -72,6 +74,7 @@ type simulation struct {
 	foreign  sync.Map         // the ydb.TopicID values of the other application's topics
 	late     sync.Map         // those of topics that a stalled gateway has created for a deleted queue
 	deleted  sync.Map         // the incarnations whose deletion has begun
+	readers  sync.Map         // the paths of the topics on which a reader has the consumer simReader
 }
 
 // simGateway is one gateway. Its catalog is replaced when it restarts.
@@ -239,6 +242,10 @@ func (w *simulation) run() {
 	}
 	for _, name := range []string{"x", "y", "shared/z"} {
 		clients.Go(func() { (&simContest{w: w, name: name, topic: "/local/" + name}).run() })
+	}
+	for _, name := range []string{"ours", "theirs"} {
+		readers := &simReaders{w: w, name: name, topic: "/local/" + name, isForeign: name == "theirs"}
+		clients.Go(readers.run)
 	}
 	clients.Go(func() { w.misdescribe("/local/x") })
 	clients.Go(func() { w.misreport("/local/x") })
