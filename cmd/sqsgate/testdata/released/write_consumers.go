@@ -3,7 +3,9 @@
 package main
 
 import (
+	"archive/zip"
 	"context"
+	"errors"
 	"os"
 	"strconv"
 	"syscall"
@@ -74,4 +76,52 @@ func (w *writer) fillConsumers(ctx context.Context, db *ydb.Driver, topic string
 	for _, name := range []string{"used", "late-used"} {
 		w.call("ReceiveMessage", at+name, object{"WaitTimeSeconds": 10, "VisibilityTimeout": 600}, nil)
 	}
+}
+
+// writeLaterConsumers upgrades consumers-0.22.zip, and adds the states of a release in which no lookup makes a queue. That
+// archive must be less than a day old, or its topics lose their messages.
+func (w *writer) writeLaterConsumers() {
+	earlier, err := zip.OpenReader("consumers-0.22.zip")
+	must(err)
+	must(errors.Join(os.CopyFS(w.dir, earlier), earlier.Close()))
+
+	// The session must end before the second scan, which would mark the consumers of the later readers.
+	w.session(os.Args[1], syscall.SIGTERM, func() {
+		ctx, cancel := context.WithTimeout(context.Background(), 25*time.Second)
+		defer cancel()
+		db, err := ydb.Open(ctx, "grpc://"+w.addresses.Topic+"/local")
+		must(err)
+
+		time.Sleep(5 * time.Second) // The first scan settles the earlier entries.
+		for _, topic := range []string{"ours", "theirs"} {
+			w.fillLaterConsumers(ctx, db, topic)
+		}
+		must(db.Close(ctx))
+	})
+	clear(w.Queues)
+}
+
+// fillLaterConsumers creates queues, and then deletes them or changes their consumers in YDB.
+func (w *writer) fillLaterConsumers(ctx context.Context, db *ydb.Driver, topic string) {
+	add := func(c topictypes.Consumer) {
+		must(db.Topic().Alter(ctx, topic, topicoptions.AlterWithAddConsumers(c)))
+		must(db.Topic().CommitOffset(ctx, topic, 0, c.Name, 1))
+	}
+	at := topic + "@"
+
+	for _, name := range []string{"found", "found-used", "found-undone", "found-replaced"} {
+		add(topictypes.Consumer{Name: name})
+		w.create(at+name, object{})
+	}
+	w.call("ReceiveMessage", at+"found-used", object{"WaitTimeSeconds": 10, "VisibilityTimeout": 600}, nil)
+	w.call("DeleteQueue", at+"found-undone", object{}, nil)
+
+	for _, name := range []string{"lost", "replaced", "taken"} {
+		w.create(at+name, object{})
+	}
+	must(db.Topic().Alter(ctx, topic, topicoptions.AlterWithDropConsumers("lost", "replaced", "taken", "found-replaced")))
+	for _, name := range []string{"replaced", "taken", "found-replaced"} {
+		add(topictypes.Consumer{Name: name, Attributes: map[string]string{"_version": "1397838674"}}) // a reader's mark
+	}
+	w.create(at+"taken", object{}) // The queue marks the reader's consumer as its own.
 }

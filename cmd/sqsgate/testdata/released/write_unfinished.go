@@ -37,6 +37,7 @@ var unfinished = map[string]func(*writer){
 	"consumers-0.20.zip": (*writer).writeConsumers, // See write_consumers.go.
 	"consumers-0.21.zip": (*writer).writeConsumers,
 	"consumers-0.22.zip": (*writer).writeConsumers,
+	"consumers-0.23.zip": (*writer).writeLaterConsumers,
 }
 
 const (
