@@ -6,8 +6,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -22,7 +22,7 @@ import (
 )
 
 // TestRollingUpgradeBesideConsumers replaces three gateways of the latest release one at a time. Before each replacement,
-// one of them puts new consumers of another application's topic into each state, and a replaced one claims some more.
+// one of them puts new consumers of another application's topic into each state, and so does a replaced one.
 func TestRollingUpgradeBesideConsumers(t *testing.T) {
 	if cluster() != "" {
 		t.Skip("the test needs a topic server of its own")
@@ -36,26 +36,63 @@ func TestRollingUpgradeBesideConsumers(t *testing.T) {
 		old := d.member(2)
 		feed.leaveStates(old, i)
 		if i > 0 {
+			feed.leaveStates(d.member(0), 10+i)
 			feed.claim(d.member(0), old, i)
+		}
+		if i == 1 { // A gateway scans all queues when it starts.
+			d.replaceMember(t, 2, released)
 		}
 		d.replaceMember(t, i, binary)
 	}
+	feed.check(d)
+}
 
-	// The last gateway has checked all entries at its startup.
-	a := d.Actions(t, jsonProtocol)
-	var listed []string
-	testcheck.Eventually(t, time.Minute, "the removal of the entries that only a lookup has made", func() bool {
-		listed = nil
-		for _, url := range succeed(whileUnavailable(t.Context(), a.ListQueues, &sqs.ListQueuesInput{QueueNamePrefix: new("feed@")}))(t).QueueUrls {
-			_, consumer, _ := strings.Cut(url, "@")
-			listed = append(listed, consumer)
-		}
-		return !slices.ContainsFunc(listed, func(consumer string) bool { return feed.queues[consumer] == nil })
+// TestRollingUpgradeAcrossACatalogSnapshot lets the latest release serve the queues that this version has created, and
+// write a snapshot of the catalog. That lacks the fields which the release does not know.
+func TestRollingUpgradeAcrossACatalogSnapshot(t *testing.T) {
+	if cluster() != "" {
+		t.Skip("the test needs a topic server of its own")
+	}
+	released := releasedBinary(t, latestRelease)
+	t.Parallel()
+	d := newGatewaysOf(t, binary, 1)
+	feed := newUpgradedFeed(t, d)
+	feed.leaveStates(d.member(0), 0)
+
+	d.replaceMember(t, 0, released)
+	const recordsPerSnapshot, writers = 1000, 20
+	var tagging sync.WaitGroup
+	for writer := range writers {
+		tagging.Go(func() {
+			for n := range recordsPerSnapshot / writers {
+				tags := map[string]string{fmt.Sprint("writer-", writer): fmt.Sprint(n)}
+				_, err := feed.client.TagQueue(t.Context(), &sqs.TagQueueInput{QueueUrl: new("feed"), Tags: tags}, atGateway(d.member(0)))
+				if err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	tagging.Wait()
+	testcheck.Eventually(t, time.Minute, "a snapshot of the catalog", func() bool {
+		return describePartitions(t.Context(), t, feed.db, "sqsgate/catalog", "catalog")[0].Committed > 0
 	})
-	wantEqual(t, "the number of queues", len(listed), len(feed.queues))
 
-	for consumer, want := range feed.queues {
-		testcheck.Eventually(t, time.Minute, "the mark of "+consumer, func() bool { return feed.isRefused(consumer) })
+	d.replaceMember(t, 0, binary)
+	feed.check(d)
+}
+
+// check verifies the queues and the other consumers once all gateways are replaced, and then deletes the queues.
+func (f *upgradedFeed) check(d *Deployment) {
+	t := f.t
+	t.Helper()
+	a := d.Actions(t, jsonProtocol)
+	list := succeed(whileUnavailable(t.Context(), a.ListQueues, &sqs.ListQueuesInput{QueueNamePrefix: new("feed@")}))(t)
+	wantEqual(t, "the number of queues", len(list.QueueUrls), len(f.queues))
+
+	for consumer, want := range f.queues {
+		wantEqual(t, "whether OpenReader refuses "+consumer, f.isRefused(consumer), true)
 		q := existingQueue(t, d, "feed@"+consumer)
 		var bodies []string
 		for _, m := range q.ReceiveAll(len(want)) {
@@ -64,10 +101,16 @@ func TestRollingUpgradeBesideConsumers(t *testing.T) {
 		slices.Sort(bodies)
 		wantEqual(t, "the messages of "+consumer, bodies, want)
 		q.WantNone(0)
+
+		callAt(t, d.member(0), f.client.DeleteQueue, &sqs.DeleteQueueInput{QueueUrl: new("feed@" + consumer)})
+		left := succeed(f.db.Topic().Describe(t.Context(), "feed"))(t).Consumers
+		stays := slices.ContainsFunc(left, func(c topictypes.Consumer) bool { return c.Name == consumer })
+		wantEqual(t, "whether DeleteQueue keeps "+consumer, stays, !strings.HasPrefix(consumer, "added"))
+		wantEqual(t, "whether OpenReader still refuses "+consumer, stays && f.isRefused(consumer), false)
 	}
-	for _, consumer := range feed.others {
-		wantEqual(t, "whether OpenReader refuses "+consumer, feed.isRefused(consumer), false)
-		wantEqual(t, "the offset of "+consumer, describePartitions(t.Context(), t, feed.db, "feed", consumer)[0].Committed, 1)
+	for _, consumer := range f.others {
+		wantEqual(t, "whether OpenReader refuses "+consumer, f.isRefused(consumer), false)
+		wantEqual(t, "the offset of "+consumer, describePartitions(t.Context(), t, f.db, "feed", consumer)[0].Committed, 1)
 	}
 }
 
@@ -111,27 +154,25 @@ func callAt[In, Out any](t *testing.T, gateway *proc, action func(context.Contex
 	return succeed(whileUnavailable(t.Context(), request, in))(t)
 }
 
-// leaveStates has a gateway of the release look up, claim and use consumers.
-func (f *upgradedFeed) leaveStates(old *proc, round int) {
+// leaveStates has a gateway add, claim and use consumers.
+func (f *upgradedFeed) leaveStates(at *proc, round int) {
 	t := f.t
 	t.Helper()
-	readerMark := map[string]string{"_version": strconv.FormatInt(f.start.Unix(), 10)} // as topicclient of the release writes it
-	for _, c := range []topictypes.Consumer{{Name: "named"}, {Name: "reader", Attributes: readerMark}, {Name: "late-named", ReadFrom: f.start}} {
-		consumer, queue := f.add(c, round)
-		callAt(t, old, f.client.GetQueueUrl, &sqs.GetQueueUrlInput{QueueName: queue})
-		f.others = append(f.others, consumer)
-	}
+	added := fmt.Sprint("added-", round)
+	callAt(t, at, f.client.CreateQueue, &sqs.CreateQueueInput{QueueName: new("feed@" + added)})
+	f.queues[added] = []string{"0", "1", "2"}
 
 	consumer, queue := f.add(topictypes.Consumer{Name: "claimed"}, round)
-	callAt(t, old, f.client.CreateQueue, &sqs.CreateQueueInput{QueueName: queue})
+	callAt(t, at, f.client.CreateQueue, &sqs.CreateQueueInput{QueueName: queue})
 	f.queues[consumer] = []string{"1", "2"}
 
 	consumer, queue = f.add(topictypes.Consumer{Name: "late-claimed", ReadFrom: f.start}, round)
-	callAt(t, old, f.client.CreateQueue, &sqs.CreateQueueInput{QueueName: queue})
+	callAt(t, at, f.client.CreateQueue, &sqs.CreateQueueInput{QueueName: queue})
 	f.queues[consumer] = []string{"2"}
 
 	consumer, queue = f.add(topictypes.Consumer{Name: "used"}, round)
-	held := callAt(t, old, f.client.ReceiveMessage, &sqs.ReceiveMessageInput{QueueUrl: queue, WaitTimeSeconds: 20, VisibilityTimeout: 600})
+	callAt(t, at, f.client.CreateQueue, &sqs.CreateQueueInput{QueueName: queue})
+	held := callAt(t, at, f.client.ReceiveMessage, &sqs.ReceiveMessageInput{QueueUrl: queue, WaitTimeSeconds: 20, VisibilityTimeout: 600})
 	f.queues[consumer] = slices.DeleteFunc([]string{"1", "2"}, func(body string) bool { return body == *held.Messages[0].Body })
 }
 
