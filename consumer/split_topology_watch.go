@@ -130,11 +130,15 @@ func (s *session) poll(ctx context.Context) {
 	}
 }
 
-// checkTopic verifies that the topic is still the one that the session began with.
+// checkTopic verifies that the topic is still the one that the session began with, and that no reader has
+// replaced the consumer.
 func (s *session) checkTopic(ctx context.Context) error {
 	topic, err := ydb.DescribeSettings(ctx, s.client.topics, s.spec.Topic)
 	if err != nil {
 		return err
 	}
-	return checkIdentity(s.topicID, topic)
+	if err := checkIdentity(s.topicID, topic); err != nil {
+		return err
+	}
+	return s.client.checkConsumer(topic)
 }
