@@ -85,6 +85,18 @@ func (w *Worker) resizePausedBatchesLocked(succeeded bool) {
 	}
 }
 
+// returnExcessPaused returns the paused messages that need a whole handler and have found none, if arrived has any. The receives
+// for a BulkHandler ask for hundreds of messages, and new ones would wait for all those calls, which may hang.
+func (w *Worker) returnExcessPaused(ctx context.Context, arrived []*delivery) {
+	if !w.shape.pools || w.opts.Prefetch > 0 { // With Prefetch, the Worker would receive them again at once.
+		return
+	}
+	isExcess := func(d *delivery) bool { return d.paused && d.weight == w.shape.limit.messages }
+	if slices.ContainsFunc(arrived, isExcess) {
+		w.returnUnhandled(ctx, w.takeWaiting(func(d *delivery) bool { return !isExcess(d) }), true)
+	}
+}
+
 // queued returns how long a FIFO message was in the queue before its first receive, and 0 for other messages.
 func (d *delivery) queued() time.Duration {
 	if !d.queue.fifo {

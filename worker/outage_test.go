@@ -192,6 +192,31 @@ func TestPausedMessagesHaveBatchesOfTheirOwnThatGrowWithSuccess(t *testing.T) {
 	})
 }
 
+func TestPausedMessagesWithoutAHandlerReturnFromABulkWorker(t *testing.T) {
+	for name, test := range map[string]struct {
+		kind               string
+		prefetch, returned int
+	}{
+		"BulkHandler": {"BulkHandler", 0, 2},
+		"Prefetch":    {"BulkHandler", 5, 0},
+		"Handler":     {"Handler", 0, 0},
+	} {
+		stubCase(t, name, func(_ *testing.T, s *stack, c *stub) {
+			o := worker.Options{Client: c, QueueURL: stubURL, Concurrency: 2, Prefetch: test.prefetch}
+			handlerKinds[test.kind](&o, func(context.Context, []worker.Message) worker.Outcome {
+				testcheck.Sleep(time.Second)
+				return worker.Ack()
+			})
+			c.deliverMixed("paused1", "paused2", "paused3", "paused4")
+			r := s.run(o)
+			testcheck.Sleep(5 * time.Second)
+
+			r.expectMetric("given_back_total", test.returned)
+			r.expectOutcomes("ack", 4-test.returned)
+		})
+	}
+}
+
 // bodiesFrom returns the batches from the call with the index first on, in alphabetical order.
 func (c *bulkCalls) bodiesFrom(first int) string {
 	c.mu.Lock()

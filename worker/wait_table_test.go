@@ -325,7 +325,7 @@ func TestMessagesFlowBesideAThousandThatWait(t *testing.T) {
 	t.Parallel()
 	for kind, queue := range map[string]string{"Handler": "q.fifo", "BulkHandler": "q"} {
 		bubbleCase(t, kind, func(_ *testing.T, s *stack) {
-			const hangs, repaired = 4 * time.Minute, 7 * time.Minute
+			const hangs, repaired = 30 * time.Second, 3 * time.Minute
 			c := newSink(s, kind, queue)
 			c.fails = func(n int) bool { return n < 2000 && n%2 == 1 && c.now() < repaired }
 			c.delay = func(n int) time.Duration {
@@ -339,7 +339,7 @@ func TestMessagesFlowBesideAThousandThatWait(t *testing.T) {
 			c.trickle(1, 5*time.Second, repaired)
 
 			c.expectStored(repaired, time.Minute)
-			for n := 2020; n < len(c.sent); n++ {
+			for n := 2002; n < len(c.sent); n++ {
 				if took := c.stored[n] - c.sent[n]; took > 5*time.Second {
 					c.t.Errorf("message %d took %s", n, took)
 				}
