@@ -36,7 +36,6 @@ type filling struct {
 	lastLate time.Time   // when the last late message arrived
 	recent   []string    // the groups of the last late heads in batches
 	survived int         // suspects whose handlers have returned
-	paused   int         // the size of a batch of messages that have paused; see resizePausedBatchesLocked
 	flushed  time.Time   // Messages that were received until then are due.
 	lastCall bool        // The shutdown is running out of time, so all messages are due, and wait for no handler.
 	timer    *time.Timer // starts the batch when it is due; nil if none is filling
@@ -70,31 +69,9 @@ func (w *Worker) weightLocked(d *delivery) int {
 		perCall = min(perCall, 1+w.filling.survived/survivorsPerSuspect)
 	}
 	if d.paused {
-		perCall = min(perCall, w.filling.paused)
+		perCall = min(perCall, w.retries.batchSize)
 	}
 	return w.shape.limit.messages / perCall
-}
-
-// resizePausedBatchesLocked applies the result of a call with messages that have paused. While such messages fail, each
-// gets a call of its own, so that the Worker takes only as many as it has handlers. After a repair, the batches soon fill.
-func (w *Worker) resizePausedBatchesLocked(succeeded bool) {
-	if succeeded {
-		w.filling.paused = min(2*w.filling.paused, w.shape.limit.messages)
-	} else {
-		w.filling.paused = 1
-	}
-}
-
-// returnExcessPaused returns the paused messages that need a whole handler and have found none, if arrived has any. The receives
-// for a BulkHandler ask for hundreds of messages, and new ones would wait for all those calls, which may hang.
-func (w *Worker) returnExcessPaused(ctx context.Context, arrived []*delivery) {
-	if !w.shape.pools || w.opts.Prefetch > 0 { // With Prefetch, the Worker would receive them again at once.
-		return
-	}
-	isExcess := func(d *delivery) bool { return d.paused && d.weight == w.shape.limit.messages }
-	if slices.ContainsFunc(arrived, isExcess) {
-		w.returnUnhandled(ctx, w.takeWaiting(func(d *delivery) bool { return !isExcess(d) }), true)
-	}
 }
 
 // queued returns how long a FIFO message was in the queue before its first receive, and 0 for other messages.

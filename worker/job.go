@@ -17,6 +17,8 @@ func (r run) last() *delivery { return r[len(r)-1] }
 type job struct {
 	cancel    context.CancelCauseFunc // cancels the handler
 	postponed bool                    // the handler is not called, because the first message keeps hanging
+	isRetry   bool                    // its messages have paused before (retries.go)
+	yields    bool                    // the handler is not called, because it would be one retry too many
 
 	// Guarded by Worker.mu. The goroutine of the job needs it only to change them.
 	runs    []run       // from a retry on, only those that are held
@@ -57,9 +59,14 @@ func (w *Worker) runLocked(head *delivery) run {
 
 // process runs the handler of j and settles its messages.
 func (w *Worker) process(ctx, handling context.Context, j *job) {
-	if j.postponed {
+	switch {
+	case j.postponed:
 		j.first().outcome = w.postpone(handling, j.first())
-	} else {
+	case j.yields:
+		for _, r := range j.runs {
+			r[0].outcome = yielded
+		}
+	default:
 		w.handle(handling, j)
 	}
 

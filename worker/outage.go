@@ -92,7 +92,7 @@ func (w *Worker) noteCall(ctx context.Context, j *job, batch, waiting []*deliver
 	}
 
 	if batch[0].paused {
-		w.resizePausedBatchesLocked(len(waiting) == 0)
+		w.noteRetryLocked(len(waiting) > 0)
 	}
 	if batch[0].outcome.deletes() {
 		w.failing.succeeded = j.started

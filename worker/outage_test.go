@@ -217,6 +217,28 @@ func TestPausedMessagesWithoutAHandlerReturnFromABulkWorker(t *testing.T) {
 	}
 }
 
+func TestFailingRetriesGetHalfOfTheHandlers(t *testing.T) {
+	stubCase(t, "Handler", func(_ *testing.T, s *stack, c *stub) {
+		o := worker.Options{Client: c, QueueURL: stubURL, Concurrency: 4}
+		handlerKinds["Handler"](&o, func(ctx context.Context, batch []worker.Message) worker.Outcome {
+			testcheck.Sleep(time.Second)
+			return waitIfBad(ctx, batch)
+		})
+		r := s.run(o)
+		step := func(response string, calls, yielded int) {
+			c.deliverMixed(strings.Fields(response)...)
+			testcheck.Sleep(2 * time.Second)
+			r.expectMetric("batches_total", calls)
+			r.expectMetric("given_back_total", yielded)
+		}
+
+		step("paused-bad1 paused-bad2 paused-bad3", 3, 0)
+		step("paused1 paused2 paused3 new", 6, 1)
+		step("paused1 paused2 paused3", 9, 1)
+		c.expectChanges("8 at 1s, 8 at 1s, 8 at 1s, 8 at 2s")
+	})
+}
+
 // bodiesFrom returns the batches from the call with the index first on, in alphabetical order.
 func (c *bulkCalls) bodiesFrom(first int) string {
 	c.mu.Lock()

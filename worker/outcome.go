@@ -59,8 +59,9 @@ func Ack() Outcome { return Outcome{kind: kindAck} }
 // It also applies after Options.HandlerTimeout, because a dependency can hang.
 //
 // On sqsgate, the message pauses in the queue, for a time that grows from 0.1 to 8 seconds. Any Worker may then receive it,
-// but new messages go first. Under a redrive policy, pauses do use up attempts in the last quarter of the queue's
-// retention, so that the message becomes a dead letter before it expires.
+// but new messages go first. While such retries fail, they get at most half of the handlers, and the excess pauses again.
+// Under a redrive policy, pauses do use up attempts in the last quarter of the queue's retention, so that the message
+// becomes a dead letter before it expires.
 //
 // Other servers cannot pause a message, so it keeps its lease and occupies its handler. There, a shutdown or a crash
 // costs it an attempt, and so does the end of its lease, 12 hours after the receive.
