@@ -119,7 +119,8 @@ func (r *Reader) checkPosition(ctx context.Context, d *topicapi.Description, pos
 		// A consumer that was dropped and added again looks the same as one after a seek, or on a restored server.
 		r.aheadWarnings.Do(func() {
 			r.warn("the consumer is new or at the oldest message, but reading resumes at a stored position; "+
-				"that is right after a restore or a crash; to rebuild a sink, stop it and delete its positions, as Drop of pgsink does",
+				"that is expected after a restore or a crash; "+
+				"to rebuild a sink instead, stop it and delete its positions, as Drop of pgsink does",
 				slog.Int64("partition", p.ID), slog.Int64("position", position.Next), slog.Int64("start", p.Start))
 		})
 	}

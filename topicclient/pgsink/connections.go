@@ -38,8 +38,8 @@ func (s *Sink) withConnection(ctx context.Context, work func(context.Context, *p
 func suspectsConnection(err error) bool {
 	refusal, ok := errors.AsType[*pgconn.PgError](err)
 	isReadOnly := errors.Is(err, errReadOnly) || (ok && refusal.Code == readOnlyTransaction)
-	_, cannotEncode := findEncodingError(err.Error())
-	return isReadOnly || cannotEncode || waits(err)
+	_, isEncoding := findEncodingError(err.Error())
+	return isReadOnly || isEncoding || waits(err)
 }
 
 // transact runs a transaction.

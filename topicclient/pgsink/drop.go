@@ -56,7 +56,8 @@ func (s *Sink) findStoppedConsumer(ctx context.Context) (found bool, _ error) {
 		return false, errors.New("that is a queue's own consumer")
 	}
 
-	d, err := topicapi.Describe(ctx, topics, topicapi.DescribeRequest{Path: s.opts.Reader.Topic, Consumer: consumer.GetName()})
+	request := topicapi.DescribeRequest{Path: s.opts.Reader.Topic, Consumer: consumer.GetName()}
+	d, err := topicapi.Describe(ctx, topics, request)
 	if err != nil {
 		return false, err
 	}
@@ -72,8 +73,8 @@ func (s *Sink) deleteRows(ctx context.Context, tx pgx.Tx) error {
 		return err
 	}
 	for _, table := range []string{"sqsgate_positions", "sqsgate_rejects"} {
-		_, err := tx.Exec(ctx, "DELETE FROM "+table+" WHERE topic = $1 AND consumer = $2", s.opts.Reader.Topic, s.opts.Reader.Consumer)
-		if err != nil {
+		sql := "DELETE FROM " + table + " WHERE topic = $1 AND consumer = $2"
+		if _, err := tx.Exec(ctx, sql, s.opts.Reader.Topic, s.opts.Reader.Consumer); err != nil {
 			return err
 		}
 	}

@@ -47,8 +47,8 @@ func selectPosition(ctx context.Context, conn *pgx.Conn, p *topicclient.Position
 	var readOnly bool
 	var next *int64
 	var writtenAt *time.Time
-	err := conn.QueryRow(ctx, `SELECT current_setting('transaction_read_only')::boolean, next, written_at FROM (SELECT) AS one
-		LEFT JOIN sqsgate_positions ON (topic, topic_id, consumer, partition) = ($1, $2, $3, $4)`,
+	err := conn.QueryRow(ctx, `SELECT current_setting('transaction_read_only')::boolean, next, written_at
+		FROM (SELECT) AS one LEFT JOIN sqsgate_positions ON (topic, topic_id, consumer, partition) = ($1, $2, $3, $4)`,
 		p.Topic, p.TopicID, p.Consumer, p.Partition).Scan(&readOnly, &next, &writtenAt)
 	switch {
 	case err != nil:

@@ -45,8 +45,8 @@ func (l *rejectLog) flush() {
 		return
 	}
 	if l.count > maxRejectLines {
-		l.log.LogAttrs(context.Background(), slog.LevelWarn, "rejected further messages; they are in the table sqsgate_rejects",
-			slog.Int("messages", l.count-maxRejectLines))
+		l.log.LogAttrs(context.Background(), slog.LevelWarn,
+			"rejected further messages; they are in the table sqsgate_rejects", slog.Int("messages", l.count-maxRejectLines))
 	}
 	l.timer.Stop()
 	l.timer = nil

@@ -12,7 +12,9 @@ import (
 )
 
 // reject moves a position beyond a message, and puts that into the table of rejects, unless it is a repetition.
-func (s *Sink) reject(ctx context.Context, r *topicclient.Reader, m topicclient.Received, cause error) (inserted bool, _ error) {
+func (s *Sink) reject(
+	ctx context.Context, r *topicclient.Reader, m topicclient.Received, cause error,
+) (inserted bool, _ error) {
 	from, to := r.PositionChange(m)
 	err := s.transact(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		left, err := pass(ctx, tx, from, to, []topicclient.Received{m})
