@@ -71,7 +71,7 @@ func (w *retentionWatch) markConsumer(ctx context.Context, e *replica.Entry, t *
 			if !e.IsOn(t) || ydb.IsQueueConsumer(now) || !ydb.ReadFrom(now).Equal(readFrom) {
 				return nil, nil
 			}
-			return &Ydb_Topic.AlterTopicRequest{Path: e.Topic, AlterConsumers: []*Ydb_Topic.AlterConsumer{ydb.MarkQueue(e.Consumer)}}, nil
+			return alterConsumer(e.Topic, ydb.MarkQueue(e.Consumer)), nil
 		})
 	}
 	if err != nil && !gone(err) {
@@ -93,7 +93,8 @@ func (c *Catalog) commitHidden(ctx context.Context, q *Queue) error {
 	}
 
 	next, err := c.opts.NextOffsets(ctx, q, d)
-	if err != nil || !slices.ContainsFunc(d.Partitions, func(p ydb.Partition) bool { return next[p.ID] > p.FirstUncommitted() }) {
+	hidesMessages := func(p ydb.Partition) bool { return next[p.ID] > p.FirstUncommitted() }
+	if err != nil || !slices.ContainsFunc(d.Partitions, hidesMessages) {
 		return err
 	}
 	if slices.ContainsFunc(d.Partitions, func(p ydb.Partition) bool { return p.Reader != "" }) {
@@ -108,9 +109,14 @@ func (d *deleter) unmark(ctx context.Context, e *replica.Entry) error {
 		if !e.IsOn(t) || !ydb.HasQueueMark(ydb.ConsumerOf(t, e.Consumer)) {
 			return nil, nil
 		}
-		return &Ydb_Topic.AlterTopicRequest{Path: e.Topic, AlterConsumers: []*Ydb_Topic.AlterConsumer{ydb.ClearReadFrom(e.Consumer)}}, nil
+		return alterConsumer(e.Topic, ydb.ClearReadFrom(e.Consumer)), nil
 	})
 	return asUnavailable(err)
+}
+
+// alterConsumer returns the request that makes one change to a consumer of the topic at an absolute path.
+func alterConsumer(topic string, change *Ydb_Topic.AlterConsumer) *Ydb_Topic.AlterTopicRequest {
+	return &Ydb_Topic.AlterTopicRequest{Path: topic, AlterConsumers: []*Ydb_Topic.AlterConsumer{change}}
 }
 
 // beginMark reports whether the backoff allows marking the consumer now, and if so extends the backoff.

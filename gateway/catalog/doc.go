@@ -59,7 +59,8 @@
 // A topic created by another application, including a table's changefeed, is adopted as a queue if it has the default
 // YDB consumer (similar to a Kafka consumer group): the periodic scan or Get appends a record for it. A queue whose
 // topic or consumer was dropped externally is "orphaned": it leaves the catalog, but its journal is kept for an hour.
-// If the topic has the consumer again by then, the queue is restored with its state.
+// If the topic has the consumer again by then, the queue is restored with its state. A consumer that a topicclient reader
+// has added is never the queue's, whatever its name; see replica.Entry.ConsumerOn.
 //
 // SNS topics and subscriptions are stored like queues, under reserved names. Only Catalog.SNS finds them (sns.go). An
 // "entry" is a queue, an SNS topic or a subscription.

@@ -124,7 +124,8 @@ func (w *scanner) isWanted(e *replica.Entry, c *Ydb_Topic.Consumer) bool {
 
 	// On another application's topic, a consumer has got this period only from CreateQueue, a declaration or a receive.
 	wasCreated := !e.OnOwnTopic() && c.GetAvailabilityPeriod().AsDuration() == defaultAvailability
-	hasTask := slices.ContainsFunc(w.log.ActiveTasks(), func(t Task) bool { return t.Source == e.Name || t.Destination == e.Name })
+	involves := func(t Task) bool { return t.Source == e.Name || t.Destination == e.Name }
+	hasTask := slices.ContainsFunc(w.log.ActiveTasks(), involves)
 	hasSettings := len(attributes)+len(e.Tags) > 0
 	return hasSettings || e.Claimed || ydb.IsQueueConsumer(c) || wasCreated || hasTask || w.isNamed(e.Name)
 }
@@ -133,7 +134,8 @@ func (w *scanner) isWanted(e *replica.Entry, c *Ydb_Topic.Consumer) bool {
 // the queue. So it is first orphaned, which keeps its state, and is restored if a second check finds it in use.
 func (w *scanner) unlistLookedUp(ctx context.Context, e *replica.Entry, t *Ydb_Topic.DescribeTopicResult) error {
 	o, err := w.log.Append(ctx, replica.Record{
-		Op: replica.OpForget, Name: e.Name, Incarnation: e.Incarnation, Time: w.clock.Server().Unix(), Left: true, Restore: true,
+		Op: replica.OpForget, Name: e.Name, Incarnation: e.Incarnation, Time: w.clock.Server().Unix(),
+		Left: true, Restore: true,
 	})
 	if err != nil || o.Verdict != replica.Applied {
 		return err
@@ -145,7 +147,8 @@ func (w *scanner) unlistLookedUp(ctx context.Context, e *replica.Entry, t *Ydb_T
 		return cmp.Or(err, ErrNotFound) // The next scan checks the restored queue again.
 	}
 
-	w.logger.LogAttrs(ctx, slog.LevelInfo, "removed a queue that was never created or used; its consumer stays, and CreateQueue makes it a queue again",
+	w.logger.LogAttrs(ctx, slog.LevelInfo,
+		"removed a queue that was never created or used; its consumer stays, and CreateQueue makes it a queue again",
 		slog.String("queue", e.Name))
 	return w.creator.ruleOutRestore(ctx, &replica.Orphan{Entry: o.Entry})
 }

@@ -76,9 +76,11 @@ func (r *Readers) KeepsTopic(reader string) bool {
 	salt, known := log.KnownSalt(r.Queue.Topic, r.Queue.TopicCreated)
 	own := known && ownsTopic(&replica.Entry{IDSalt: salt}, r.topic)
 
-	hasConsumer := slices.ContainsFunc(r.topic.GetConsumers(), func(c *Ydb_Topic.Consumer) bool { return c.GetName() != reader })
+	isAnother := func(c *Ydb_Topic.Consumer) bool { return c.GetName() != reader }
+	hasConsumer := slices.ContainsFunc(r.topic.GetConsumers(), isAnother)
 	hasQueue := slices.ContainsFunc(log.EntriesOn(r.Queue.Topic), func(e replica.Entry) bool { return e.Consumer != reader })
-	mayGetQueue := slices.ContainsFunc(log.Orphans(), func(f replica.Orphan) bool { return f.Topic == r.Queue.Topic && f.Restore })
+	mayReturn := func(f replica.Orphan) bool { return f.Topic == r.Queue.Topic && f.Restore }
+	mayGetQueue := slices.ContainsFunc(log.Orphans(), mayReturn)
 
 	// The topic's drop is announced under the name that the reader would have as a queue.
 	return own && !hasConsumer && !hasQueue && !mayGetQueue && replica.ValidPart(reader)
@@ -99,7 +101,8 @@ func (r *Readers) Drop(ctx context.Context, reader string) (topicDropped bool, e
 
 	// Readers that are dropped at the same time still see each other, so the topic is checked again afterwards.
 	if !r.KeepsTopic(reader) {
-		r.topic, err = c.server.Alter(ctx, &Ydb_Topic.AlterTopicRequest{Path: r.Queue.Topic, DropConsumers: []string{reader}})
+		req := &Ydb_Topic.AlterTopicRequest{Path: r.Queue.Topic, DropConsumers: []string{reader}}
+		r.topic, err = c.server.Alter(ctx, req)
 		if ydb.Missing(err) { // An earlier attempt has lost its response.
 			r.topic, err = c.server.Describe(ctx, r.Queue.Topic)
 		}
