@@ -164,7 +164,7 @@ func TestPauseDoublesUpToTheTimeout(t *testing.T) {
 }
 
 func TestSaturatedReceiveCountSurvivesAnUndo(t *testing.T) {
-	p := newPauser(t, lease.Config{})
+	p := newPauser(t, lease.Config{Retention: day, MaxReceives: 5000})
 	p.send(1, "")
 	const saturated = 4095
 	for range saturated {
@@ -241,10 +241,16 @@ func TestNoisyTenantsNewMessagesPassItsPausedOnes(t *testing.T) {
 	p.now += 100
 	p.send(9, "noisy")
 
-	if got := p.step(lease.Input{Kind: lease.Receive, Max: 10, Scope: fairness.WhileOrdinary}); len(got.Deliveries) > 0 {
+	ordinary := lease.Input{Kind: lease.Receive, Max: 10, Visibility: hour, Scope: fairness.WhileOrdinary}
+	if got := p.step(ordinary); len(got.Deliveries) > 0 {
 		t.Fatalf("received %+v as ordinary messages", got.Deliveries)
 	}
 	p.wantTurns("....P....P.PPP")
+
+	p.send(2, "")
+	if got := p.step(ordinary); len(got.Deliveries) != 2 {
+		t.Fatalf("received %+v, want the two ordinary messages", got.Deliveries)
+	}
 }
 
 func TestOfferOfMessagesThatHavePaused(t *testing.T) {
@@ -277,6 +283,10 @@ func TestOfferOfMessagesThatHavePaused(t *testing.T) {
 
 		p.send(1, "")
 		want(true, !fifo, false)
+
+		// An ordinary retry does approach the dead-letter queue.
+		p.step(lease.Input{Kind: lease.Receive, Max: 1})
+		want(true, !fifo, true)
 	})
 }
 
@@ -288,6 +298,11 @@ func TestRewoundLeaseAcceptsOnlyItsOwnHandle(t *testing.T) {
 		p.pause(0, undone)
 		current := p.receive(1)[0]
 		p.restart(rewind)
+
+		s, _ := p.m.Peek(p.now, p.log[0], lease.Filter{})
+		if s.VisibleAt != p.now+hour || s.FirstReceived != min(current.Received, p.now) {
+			t.Errorf("rewind by %d: at %d, the message is %+v", rewind, p.now, s)
+		}
 
 		renewal := lease.Input{Kind: lease.Visibility, Attempt: 1, Received: current.Received, Visibility: 12*hour + 1}
 		if got := p.step(renewal).Outcome; got != lease.TooLong {

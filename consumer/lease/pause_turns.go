@@ -18,7 +18,7 @@ type pauseTurns struct {
 	yieldUntil int64
 }
 
-// take reports whether a message that has paused goes next, although others wait. It gets every fifth turn.
+// take reports whether a message that has paused goes next, even if others wait. It gets every fifth turn.
 func (t *pauseTurns) take(now int64) bool {
 	if t.overtaken < freshPerFailure || now < t.yieldUntil {
 		t.overtaken++
@@ -54,8 +54,7 @@ func (m *Machine) nextStandard(scope fairness.Scope) uint32 {
 		return 0
 	}
 
-	othersWait := m.Deliverable()+m.tenants.waiting > m.resumedCount
-	if othersWait && m.turns.take(m.now) {
+	if m.turns.take(m.now) {
 		return resumed
 	}
 	return cmp.Or(m.nextUnpaused(scope), resumed)

@@ -195,6 +195,9 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 	}
 	in.Received = s.int(t, d, "received", 0)
 	s.step(in)
+	if err := s.m.Check(); err != nil {
+		t.Fatalf("%s: %v", d.Pos, err)
+	}
 	return s.end()
 }
 
