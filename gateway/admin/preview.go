@@ -139,9 +139,13 @@ func (p *Preview) countHeld(messages []operator.Message) error {
 	if !p.IsUpperBound() {
 		return nil
 	}
+	selected := make(map[operator.Position]bool, len(messages))
+	for i := range messages {
+		selected[messages[i].Position()] = true
+	}
 	first := map[string]operator.Position{}
 	for _, group := range groupsToSearch(messages) {
-		if err := p.findBlockers(group, first); err != nil {
+		if err := p.findBlockers(group, selected, first); err != nil {
 			return err
 		}
 	}
@@ -170,14 +174,14 @@ func groupsToSearch(messages []operator.Message) (groups []string) {
 }
 
 // findBlockers adds to first the position of the first message in flight of a group, or of each group if group is "".
-func (p *Preview) findBlockers(group string, first map[string]operator.Position) error {
+func (p *Preview) findBlockers(group string, selected map[operator.Position]bool, first map[string]operator.Position) error {
 	w := Walk{Query: MessageQuery{State: operator.StateInFlight, Group: group, BodyLimit: 1}, Limit: maxBlockers}
 	for inFlight, err := range w.Pages(p.list) {
 		if err != nil {
 			return err
 		}
 		for _, m := range inFlight.Messages {
-			if _, known := first[m.Group]; !known && m.HoldsBackRedrive() {
+			if _, known := first[m.Group]; !known && m.HoldsBackRedrive(selected[m.Position()]) {
 				first[m.Group] = m.Position()
 			}
 		}

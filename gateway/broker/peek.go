@@ -205,9 +205,10 @@ func (b *Broker) deadLetterReason(source string, receives int) string {
 	policy, err := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy])
 	switch {
 	case receives == 0:
-		return "an operator moved it, or it is too large for a ReceiveMessage response"
+		return "an operator moved it, it paused until it nearly expired, or it is too large for a ReceiveMessage response"
 	case err == nil && receives < policy.MaxReceive:
-		return fmt.Sprintf("an operator moved it, or maxReceiveCount was lower at the time (receives: %d)", receives)
+		const causes = "an operator moved it, it paused until it nearly expired, or maxReceiveCount was lower at the time"
+		return fmt.Sprintf("%s (receives: %d)", causes, receives)
 	}
 	return fmt.Sprintf("it was not deleted within maxReceiveCount (receives: %d)", receives)
 }

@@ -90,8 +90,11 @@ func (m *Message) Truncated() bool {
 }
 
 // HoldsBackRedrive reports whether a message in flight keeps a redrive from taking the later messages of its FIFO group.
-// It does not if it is leaving already, or if the redrive can take it along.
-func (m *Message) HoldsBackRedrive() bool { return !m.Moving && !m.TooLarge && !m.Paused }
+// A paused message does not if the redrive has selected it too.
+func (m *Message) HoldsBackRedrive(selected bool) bool {
+	goesAlong := m.Paused && selected
+	return !m.Moving && !m.TooLarge && !goesAlong
+}
 
 // MessageAttribute is an attribute that the sender gave a message.
 type MessageAttribute struct {

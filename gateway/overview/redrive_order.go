@@ -56,9 +56,11 @@ func (o *Overview) firstInFlight(ctx context.Context, q *broker.Queue, entries [
 		return map[string]operator.Position{}, nil
 	}
 	groups := make(map[string]bool)
+	selected := make(map[operator.Position]bool, len(entries))
 	partitions := make([]int64, len(entries))
 	for i := range entries {
 		groups[entries[i].Message.Group] = true
+		selected[entries[i].Message.Position()] = true
 		partitions[i] = entries[i].Message.Partition
 	}
 	lineage, err := q.Lineage(ctx, o.broker.Consumer, partitions)
@@ -77,7 +79,7 @@ func (o *Overview) firstInFlight(ctx context.Context, q *broker.Queue, entries [
 			return nil, err
 		}
 		for i := range page.Entries {
-			if m := &page.Entries[i].Message; groups[m.Group] && m.HoldsBackRedrive() {
+			if m := &page.Entries[i].Message; groups[m.Group] && m.HoldsBackRedrive(selected[m.Position()]) {
 				first[m.Group] = m.Position()
 				delete(groups, m.Group)
 			}
