@@ -94,7 +94,7 @@ func newBilling(t *testing.T, program string, topicFlags []string) *billing {
 			t.Logf("the servers' log:\n%s\nthe example's log:\n%s", &b.fleet.log, &b.log)
 		}
 	})
-	b.fleet.with = []string{"--config", "../examples/billing/sqsgate.yaml"}
+	b.fleet.with = []string{"--config", b.configFile()}
 	b.fleet.start("a")
 	b.fleet.start("b")
 	b.fleet.agree(2)
@@ -105,6 +105,19 @@ func newBilling(t *testing.T, program string, topicFlags []string) *billing {
 	testcheck.Must(t, err)
 	b.producer = b.start(producer)
 	return b
+}
+
+// configFile returns the example's file. If the server imitates the cloud, it shortens the retention, as the file advises.
+func (b *billing) configFile() string {
+	const example = "../examples/billing/sqsgate.yaml"
+	if !slices.Contains(b.topicFlags, "cloud") {
+		return example
+	}
+	text, err := os.ReadFile(example)
+	testcheck.Must(b.t, err)
+	shortened := filepath.Join(b.t.TempDir(), "sqsgate.yaml")
+	testcheck.Must(b.t, os.WriteFile(shortened, bytes.ReplaceAll(text, []byte("604800"), []byte("86400")), 0o600))
+	return shortened
 }
 
 func (b *billing) startServer(address string) {
