@@ -260,7 +260,7 @@ func TestLaterPartsOfAFailedCallDoNotOvertake(t *testing.T) {
 			url := s.fourInAGroup()
 			var calls bulkCalls
 			parts := calls.of(func(_ context.Context, batch []worker.Message) []worker.Outcome {
-				if len(batch) == 1 && has(batch, "b") {
+				if isFirstOfB := has(batch, "b") && len(calls.sizes()) == 2; isFirstOfB {
 					return all(batch, outcome)
 				}
 				return all(batch, worker.Ack())
