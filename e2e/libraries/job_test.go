@@ -3,6 +3,7 @@ package libraries
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"path"
 	"slices"
 	"strconv"
@@ -22,6 +23,9 @@ import (
 	"sqsgate/publisher"
 	"sqsgate/worker"
 )
+
+// silent keeps the warnings about the injected faults out of the output.
+var silent = slog.New(slog.DiscardHandler)
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
@@ -123,7 +127,7 @@ func (s scenario) newJob(t *testing.T, events *testfault.Events) *job {
 
 func (j *job) publish() error {
 	ctx := j.t.Context()
-	p, err := publisher.Open(ctx, publisher.Options{Client: j.client, QueueName: j.queue.name})
+	p, err := publisher.Open(ctx, publisher.Options{Client: j.client, QueueName: j.queue.name, Logger: silent})
 	if err != nil {
 		return err
 	}
@@ -143,7 +147,7 @@ func (j *job) publish() error {
 }
 
 func (j *job) startWorker(i int) {
-	opts := worker.Options{Client: j.client, QueueName: j.queue.name, Handler: j.handle, Prefetch: j.prefetch}
+	opts := worker.Options{Client: j.client, QueueName: j.queue.name, Handler: j.handle, Prefetch: j.prefetch, Logger: silent}
 	if !j.noRedrive {
 		opts.MaxAttempts = maxAttempts
 		opts.DeadLetterQueue = path.Base(j.deadLetters)
