@@ -108,6 +108,22 @@ func TestAnyOtherOutcomeEndsAnOutage(t *testing.T) {
 	})
 }
 
+func TestProbesLeaveTheCapacityAsItWas(t *testing.T) {
+	stubCase(t, "Handler", func(t *testing.T, s *stack, c *stub) {
+		o := worker.Options{Client: c, QueueURL: stubURL, Concurrency: 3, Prefetch: -1, Receivers: 1}
+		handlerKinds["Handler"](&o, waitIfBad)
+		s.run(o)
+		c.failInTurn(12, 2*time.Second)
+		testcheck.Sleep(time.Minute)
+		c.deliver(1, "good")
+		testcheck.Sleep(time.Minute)
+
+		if got := c.lastReceive().MaxNumberOfMessages; got != 3 {
+			t.Errorf("the Worker asks for %d messages, want one for each of its 3 handlers", got)
+		}
+	})
+}
+
 func TestFailedProbeKeepsItsAttemptID(t *testing.T) {
 	stubCase(t, "Handler", func(t *testing.T, s *stack, c *stub) {
 		r, _ := s.runPicky(c, "Handler", stubURL+".fifo")
@@ -277,6 +293,17 @@ func TestMessageIsNamedOnceIfItFailsAgainAfterASuccess(t *testing.T) {
 
 		testcheck.Sleep(10 * time.Minute) // Then the Worker forgets it.
 		step("bad2 bad good bad", 2)
+	})
+}
+
+func TestNeighborOfAFailingMessageIsNotNamed(t *testing.T) {
+	stubCase(t, "BulkHandler", func(_ *testing.T, s *stack, c *stub) {
+		r, _ := s.runPicky(c, "BulkHandler", stubURL)
+		for range 3 {
+			c.deliverMixed("neighbor", "bad")
+			testcheck.Sleep(2 * time.Second)
+		}
+		r.expectMetric("failing_messages_total", 1)
 	})
 }
 
