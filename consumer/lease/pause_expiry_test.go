@@ -126,3 +126,28 @@ func TestPausesNeverCountWithoutExpiryOrRedrivePolicy(t *testing.T) {
 		}
 	}
 }
+
+// Neither a lease nor a pause without a redrive policy uses up the patience.
+func TestRestartStartsThePatienceOnlyForGuardedPauses(t *testing.T) {
+	guarded := lease.Config{Retention: defaultRetention, MaxReceives: 2}
+	for _, pauses := range []bool{false, true} {
+		p := newPauser(t, guarded)
+		p.send(1, "")
+		p.now += 3 * day
+		first := p.receive(1)
+		if pauses {
+			p.cfg.MaxReceives = 0
+			p.pause(100, first...)
+		}
+		p.restart(0)
+		p.m.Configure(p.now, guarded)
+
+		p.now += 2 * hour
+		before := p.receive(1)[0]
+		p.pause(100, before)
+		p.now += 100
+		if got := p.receive(1); len(got) != 1 || got[0].Receives != before.Receives {
+			t.Errorf("received %+v after %+v, want the same count", got, before)
+		}
+	}
+}

@@ -326,3 +326,57 @@ func TestUndoneHandleIsRejectedWhateverTheTimes(t *testing.T) {
 		t.Errorf("the delete is %s", outcome(got))
 	}
 }
+
+func TestOfferOfFailingMessagesThatNeverPaused(t *testing.T) {
+	p := newPauser(t, lease.Config{})
+	p.send(2, "")
+	for range 2 {
+		p.step(lease.Input{Kind: lease.Receive, Max: 2})
+	}
+	if got := fairness.Open(p.m.Offer()); got.Ordinary || !got.Failing || got.Draining {
+		t.Errorf("the offer is %+v", got)
+	}
+
+	p.wantTurns(".")
+	if got := fairness.Open(p.m.Offer()); !got.Draining {
+		t.Errorf("after a success, the offer is %+v", got)
+	}
+}
+
+func TestMessageThatHasPausedWaitsForItsBody(t *testing.T) {
+	forEachKind(t, func(t *testing.T, fifo bool) {
+		p := newPauser(t, lease.Config{FIFO: fifo})
+		p.m.RequireBodies()
+		p.send(1, "")
+		p.pause(100, p.receive(1)...)
+		p.m.BodyEvicted(0)
+		p.now += 100
+
+		got := p.receive(1)
+		if _, awaited := p.m.NextUnread(); len(got) > 0 || !awaited {
+			t.Fatalf("received %+v; the body is awaited: %v", got, awaited)
+		}
+		p.m.BodyRead(0)
+		p.wantTurns("P")
+	})
+}
+
+func TestRecoveredMoveTaskTellsPausedFromRejectedMessages(t *testing.T) {
+	m := lease.New(lease.Config{})
+	for _, op := range []lease.Op{
+		{Kind: lease.OpLease, Count: 1, Time: 1, Deadline: 100},
+		{Kind: lease.OpReturn},
+		{Kind: lease.OpHide, Deadline: 100},
+		{Kind: lease.OpMove, Offset: 1, Sequence: 1, Target: 1},
+		{Kind: lease.OpUnmoved, Offset: 1, Deadline: 100},
+	} {
+		if err := m.Apply(op); err != nil {
+			t.Fatal(err)
+		}
+	}
+	m.Recovered(2)
+
+	if got, want := m.CensusBelow(2), (lease.Census{NotVisible: 1, Delayed: 1}); got != want {
+		t.Errorf("the census is %+v, want %+v", got, want)
+	}
+}
