@@ -1,7 +1,7 @@
 package lease
 
 // node is the optional part of a message's state. It exists only while the message has a timer or has been received. A
-// node is in at most one list: a slot of the timing wheel, or a redelivery list (Machine.requeue or Machine.resumed).
+// node is in at most one list: a slot of the timing wheel, or a redelivery list such as Machine.requeue.
 type node struct {
 	at    int64 // deadline, due time or move sequence, by status; 0 = lease ended
 	first int64 // time of the first receive; until then, see nodeMoved

@@ -253,6 +253,27 @@ func TestNoisyTenantsNewMessagesPassItsPausedOnes(t *testing.T) {
 	}
 }
 
+func TestPausedMessagesOfNoisyAndQuietTenantsAlternate(t *testing.T) {
+	p := newPauser(t, lease.Config{})
+	p.send(140, "noisy")
+	p.pause(100, p.receive(140)[:100]...)
+	p.now += 100
+	p.send(3, "quiet")
+	p.pause(100, p.receive(3)...)
+	p.now += 100
+
+	var tenants strings.Builder
+	for _, d := range p.receive(8) {
+		tenants.WriteByte("nq"[d.Offset/140])
+	}
+	if got, want := tenants.String(), "qnqnqnnn"; got != want {
+		t.Errorf("the tenants' turns are %s, want %s", got, want)
+	}
+	if err := p.m.Check(); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestOfferOfMessagesThatHavePaused(t *testing.T) {
 	forEachKind(t, func(t *testing.T, fifo bool) {
 		p := newPauser(t, lease.Config{FIFO: fifo, MaxReceives: 5})

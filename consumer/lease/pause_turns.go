@@ -7,7 +7,8 @@ import (
 )
 
 // Messages that have paused wait in a list of their own, and so do the FIFO groups that begin with one. However many there
-// are, they therefore delay no other message by more than their share.
+// are, they therefore delay no other message by more than their share. Those of noisy tenants have a second list, and
+// the two lists alternate. So one tenant's outage does not hold up another's retry.
 
 // pauseTurns divides the deliveries while both kinds of messages wait. It is not durable.
 type pauseTurns struct {
@@ -16,6 +17,14 @@ type pauseTurns struct {
 	overtaken int
 	// yieldUntil is the time until which the messages that have paused get no turn.
 	yieldUntil int64
+	// noisyIsNext means that Machine.resumedNoisy goes before Machine.resumed.
+	noisyIsNext bool
+}
+
+// delivered records the delivery of a message that has paused. from is its node.list.
+func (t *pauseTurns) delivered(from uint16) {
+	t.overtaken = 0
+	t.noisyIsNext = from == resumedList
 }
 
 // take reports whether a message that has paused goes next, even if others wait. It gets every fifth turn.
@@ -46,7 +55,7 @@ func (m *Machine) nextGroup(others, resumed *int) uint32 {
 
 // nextStandard returns the next message to deliver from a standard queue, or 0 if scope permits none.
 func (m *Machine) nextStandard(scope fairness.Scope) uint32 {
-	resumed := m.nodes.nodes[m.resumed.first()].ref
+	resumed := m.nextResumed()
 	if resumed == 0 {
 		return m.nextUnpaused(scope)
 	}
@@ -58,6 +67,15 @@ func (m *Machine) nextStandard(scope fairness.Scope) uint32 {
 		return resumed
 	}
 	return cmp.Or(m.nextUnpaused(scope), resumed)
+}
+
+// nextResumed returns the next message of a standard queue among those that have paused, or 0.
+func (m *Machine) nextResumed() uint32 {
+	first, second := m.resumed.first(), m.resumedNoisy.first()
+	if m.turns.noisyIsNext {
+		first, second = second, first
+	}
+	return m.nodes.nodes[cmp.Or(first, second)].ref
 }
 
 // retriesOnlyPaused reports whether there are visible retries, and all of them have paused.

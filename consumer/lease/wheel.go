@@ -11,8 +11,9 @@ const (
 	maxTime = 1<<(wheelBits*wheelLevels) - 1
 	// requeueList is the value of node.list for Machine.requeue; 1..512 are wheel slots.
 	requeueList = wheelSlots*wheelLevels + 1
-	// resumedList is that for Machine.resumed.
-	resumedList = requeueList + 1
+	// resumedList and resumedNoisyList are those for Machine.resumed and Machine.resumedNoisy.
+	resumedList      = requeueList + 1
+	resumedNoisyList = requeueList + 2
 	// exactSlot is how many timers of one slot are scanned to find the earliest.
 	exactSlot = 64
 )
