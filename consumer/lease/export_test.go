@@ -6,6 +6,9 @@ const RewindStep = rewindStep
 // Nodes returns the number of nodes in the pool.
 func (m *Machine) Nodes() int { return len(m.nodes.nodes) }
 
+// LatePauses returns the number of messages and of FIFO groups whose pauses near the expiry are on record.
+func (m *Machine) LatePauses() (messages, groups int) { return len(m.late.since), len(m.late.groups) }
+
 // Records returns the number of messages that the window has room for.
 func (m *Machine) Records() int {
 	n := 0

@@ -17,6 +17,9 @@ type pausing struct {
 	times     []int64 // of all receives, including the undone ones
 }
 
+// groupWait is how much patience a FIFO group has used up, and when it last did.
+type groupWait struct{ total, last int64 }
+
 // undo asks to undo a receive, usually the last of its message, and with a pause.
 func (d *driver) undo(t *rapid.T) {
 	offset, attempt := d.handle(t)
@@ -125,13 +128,33 @@ func (q *model) pauseCounts(m *message) bool {
 	}
 
 	patience := q.cfg.Retention / 32
-	return !q.follows(m) && (q.now >= m.lateSince+patience || q.now >= q.stuckSince+3*patience)
+	if q.follows(m) {
+		return false
+	}
+	counts := q.now >= m.lateSince+patience || q.now >= q.stuckSince+3*patience
+	if !q.cfg.FIFO {
+		return counts
+	}
+
+	w := q.waits[m.Group]
+	if q.now > w.last+q.cfg.Retention/4 {
+		w = groupWait{}
+	}
+	counts = counts || w.total >= q.cfg.Retention/16
+	if counts && q.now >= w.last+patience {
+		if q.waits == nil {
+			q.waits = make(map[lease.Hash]groupWait)
+		}
+		q.waits[m.Group] = groupWait{total: w.total + patience, last: q.now}
+	}
+	return counts
 }
 
 // recoverPauses checks and follows what a recovered machine knows of the pauses. It must know of one that has ended a
 // message's last receive, and may have forgotten the others.
 func (d *driver) recoverPauses(t *rapid.T) {
 	d.q.stuckSince = 0
+	d.q.waits = nil
 	for _, m := range d.q.msgs {
 		if m.gone {
 			continue

@@ -22,7 +22,9 @@ type model struct {
 	holdAll    bool
 	held       map[lease.Hash]bool
 	ended      bool
-	stuckSince int64                // the first pause in the last quarter of the retention since the last delete
+	stuckSince int64 // the first pause in the last quarter of the retention since the last delete
+
+	waits      map[lease.Hash]groupWait
 	maybeNoisy bool                 // a group may have been noisy once; see TestFair
 	effort     map[lease.Hash]int64 // ms of processing, by group
 	attempts   map[lease.Hash]*try

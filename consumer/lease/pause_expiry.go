@@ -1,6 +1,9 @@
 package lease
 
-import "cmp"
+import (
+	"cmp"
+	"maps"
+)
 
 // A message that always fails could pause until it expires, and in a FIFO group its successors would expire with it. Under a
 // redrive policy, it becomes a dead letter instead:
@@ -12,6 +15,8 @@ import "cmp"
 //  3. Shortly before it expires, a message that has paused gets no further receive, whatever its count (pausedTooLong). That
 //     covers a high maxReceiveCount, slow clients, and restarts that keep rule 1 from taking effect.
 //  4. No pause takes more than an eighth of the time that is left.
+//  5. The bad messages of a FIFO group use up their patience one after another, and deletes between them keep rule 2 from
+//     applying. So a group gets no more patience once that has cost it a sixteenth of the retention (groupDelay).
 //
 // A message behind another of its FIFO group has probably paused only because that one has failed. Such a pause never
 // counts, and does not make rule 3 apply.
@@ -29,6 +34,15 @@ type latePauses struct {
 	since map[int64]int64
 	// sinceDelete is the time of the first such pause after the last delete, or 0.
 	sinceDelete int64
+	// groups has the FIFO groups in which pauses have counted. Its obsolete entries were last removed at the time pruned.
+	groups map[Hash]groupDelay
+	pruned int64
+}
+
+// groupDelay is how long a FIFO group has waited for pauses to count. It is obsolete after a quarter of the retention.
+type groupDelay struct {
+	total int64 // ms
+	at    int64 // when total last grew
 }
 
 // guardsExpiry reports whether messages can both expire and become dead letters.
@@ -68,7 +82,35 @@ func (m *Machine) pauseCounts(ref uint32) bool {
 	}
 
 	patience := min(maxPatience, m.cfg.Retention/32)
-	return m.now-since >= patience || m.now-m.late.sinceDelete >= 3*patience
+	counts := m.now-since >= patience || m.now-m.late.sinceDelete >= 3*patience
+	if !m.cfg.FIFO {
+		return counts
+	}
+
+	group := m.groups.all[m.window.at(ref).group].hash
+	delay := m.late.groups[group]
+	if m.isObsolete(delay) {
+		delay = groupDelay{}
+	}
+	counts = counts || delay.total >= m.cfg.Retention/16
+	if counts && m.now-delay.at >= patience { // The messages of a batch have waited together.
+		m.setGroupDelay(group, groupDelay{total: delay.total + patience, at: m.now})
+	}
+	return counts
+}
+
+func (m *Machine) isObsolete(delay groupDelay) bool { return m.now-delay.at > m.cfg.Retention/4 }
+
+func (m *Machine) setGroupDelay(group Hash, delay groupDelay) {
+	if m.late.groups == nil {
+		m.late.groups = make(map[Hash]groupDelay)
+	}
+	m.late.groups[group] = delay
+
+	if m.now-m.late.pruned >= maxPatience {
+		m.late.pruned = m.now
+		maps.DeleteFunc(m.late.groups, func(_ Hash, d groupDelay) bool { return m.isObsolete(d) })
+	}
 }
 
 func (m *Machine) followsInGroup(ref uint32) bool { return m.cfg.FIFO && m.waitsInGroup(ref) }

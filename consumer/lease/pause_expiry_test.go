@@ -151,3 +151,66 @@ func TestRestartStartsThePatienceOnlyForGuardedPauses(t *testing.T) {
 		}
 	}
 }
+
+func TestManyBadMessagesDoNotLetTheirGroupExpire(t *testing.T) {
+	for name, badEvery := range map[string]int64{"some are bad": 5, "all are bad": 1} {
+		t.Run(name, func(t *testing.T) {
+			const count = 1000
+			p := newPauser(t, lease.Config{FIFO: true, Retention: defaultRetention, MaxReceives: 1})
+			p.send(count, "g")
+			fails := func(offset int64) bool { return offset < count && offset%badEvery == 0 }
+
+			p.now += 3 * day
+			deleted := 0
+			for range 48 {
+				p.send(1, "healthy") // Its delete shows that this is no outage.
+				deleted += p.work(30*minute, 20*second, fails) - 1
+			}
+			if bad := int(count / badEvery); len(p.dead) != bad || deleted != count-bad {
+				t.Errorf("%d dead letters and %d processed messages, so %d have expired",
+					len(p.dead), deleted, count-len(p.dead)-deleted)
+			}
+		})
+	}
+}
+
+func TestGroupHasPatienceEighteenTimesInARow(t *testing.T) {
+	p := newPauser(t, lease.Config{FIFO: true, Retention: defaultRetention, MaxReceives: 1})
+	// minutesForBatch lets two messages fail until they are dead letters, and then deletes a third.
+	minutesForBatch := func() (minutes int) {
+		for dead := len(p.dead); len(p.dead) < dead+2 && minutes < 60; minutes++ {
+			p.pause(second, p.receive(2-len(p.dead)+dead)...)
+			p.now += minute
+		}
+		p.delete(p.receive(1)[0])
+		return minutes
+	}
+
+	for range 2 { // A later backlog begins afresh.
+		p.send(20*3, "g")
+		p.now += 3 * day
+		for i := range 20 {
+			if minutes := minutesForBatch(); (minutes > 20) != (i < 18) {
+				t.Fatalf("batch %d has taken %d minutes", i+1, minutes)
+			}
+		}
+	}
+}
+
+func TestDelaysOfGroupsAreForgotten(t *testing.T) {
+	p := newPauser(t, lease.Config{FIFO: true, Retention: defaultRetention, MaxReceives: 1})
+	fail := func(wantGroups int) {
+		t.Helper()
+		p.work(22*minute, minute, allFail)
+		if messages, groups := p.m.LatePauses(); messages != 0 || groups != wantGroups {
+			t.Fatalf("%d messages and %d groups are on record, want 0 and %d", messages, groups, wantGroups)
+		}
+	}
+
+	p.send(5, "")
+	p.now += 3 * day
+	fail(5)
+	p.send(1, "")
+	p.now += 3 * day
+	fail(1)
+}
