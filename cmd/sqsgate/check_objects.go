@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Coordination"
@@ -17,8 +18,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
+
+// removalTimeout bounds the removal of the test objects. It outlasts the backoffs of a minute without schema quota.
+const removalTimeout = 2 * time.Minute
 
 // testObjects creates the temporary objects of one check, and removes them.
 //
@@ -113,7 +118,7 @@ func isRefusal(err error) bool {
 
 // remove drops all objects, and the directories that were created for them. Its error names those that may be left.
 func (o *testObjects) remove(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, removalTimeout)
 	defer cancel()
 
 	objects := slices.Clone(o.created)
@@ -126,7 +131,7 @@ func (o *testObjects) remove(ctx context.Context) error {
 	var cause error
 	for _, object := range objects {
 		drop := func() error { return object.drop(ctx, object.path) }
-		if err := ydb.Repeat(ctx, func() error { return retryQuota(ctx, drop) }); err != nil {
+		if err := ydb.Repeat(ctx, func() error { return awaitQuota(ctx, drop) }); err != nil {
 			left = append(left, object.path)
 			cause = cmp.Or(cause, err)
 		}
@@ -168,6 +173,16 @@ func retryQuota(ctx context.Context, operation func() error) error {
 	for {
 		err := operation()
 		if !ydb.OverSchemaQuota(err) || errors.Is(err, ydb.ErrBackoff) || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// awaitQuota is like retryQuota, but also waits for the end of a long backoff.
+func awaitQuota(ctx context.Context, operation func() error) error {
+	for {
+		err := retryQuota(ctx, operation)
+		if !ydb.OverSchemaQuota(err) || !retry.Wait(ctx, time.Second, nil) {
 			return err
 		}
 	}

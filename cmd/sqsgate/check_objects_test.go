@@ -141,3 +141,20 @@ func TestCheckNamesWhatItCannotRemove(t *testing.T) {
 		}
 	})
 }
+
+func TestCheckWaitsForTheQuotaToRemoveItsObjects(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := testserver.Start(t, topicd.Options{})
+		p, err := runProbe(t.Context(), t, server)
+		testcheck.Must(t, err)
+
+		// Another client of the database leaves one operation every 20 s, for a minute.
+		scarce := topicd.RateLimit{Count: 1, Per: 20 * time.Second}
+		server.Control.SetQuotas(topicd.Quotas{SchemaOperations: []topicd.RateLimit{scarce}})
+		ended := time.AfterFunc(time.Minute, func() { server.Control.SetQuotas(topicd.Quotas{}) })
+		defer ended.Stop()
+
+		testcheck.Must(t, p.objects.remove(t.Context()))
+		wantNoPaths(t, server)
+	})
+}
