@@ -31,8 +31,8 @@ type Reader struct {
 	// Standstills holds, by partition, for how long the measurements have shown the same committed offset. It omits the
 	// partitions that have no backlog, or whose backlog waits for another partition's.
 	Standstills map[int64]time.Duration
-	// Halted is the partition with the longest standstill, if that is noticeable, and otherwise nil. It is known long before
-	// Stuck, but a slow handler can cause it too.
+	// Halted is the partition with the longest noticeable standstill whose session is not catching up elsewhere, or nil.
+	// It is known long before Stuck, but a slow handler can cause it too.
 	Halted *catalog.PartitionLag
 }
 
@@ -76,13 +76,32 @@ func (w *Watch) Of(q *catalog.Queue) (list []Reader) {
 
 func (c *reader) shown() Reader {
 	r := Reader{Name: c.Name, Lag: c.lag, Stuck: c.stuck(), Standstills: make(map[int64]time.Duration)}
-	for _, p := range c.pending { // The longest standstill comes first.
+	for _, p := range c.pending {
 		r.Standstills[p.id] = c.measured.Sub(p.since).Truncate(time.Second)
-		if r.Halted == nil && r.Standstills[p.id] >= noticeableStandstill {
-			r.Halted = c.partition(p.id)
+	}
+	r.Halted = r.halted()
+	return r
+}
+
+// halted returns Reader.Halted. A session that commits an old backlog may handle its partitions in turns, so a standstill
+// in its other partitions is normal.
+func (r *Reader) halted() (halted *catalog.PartitionLag) {
+	catchingUp := make(map[string]bool) // by read session
+	for _, p := range r.Partitions {
+		standstill, isPending := r.Standstills[p.ID]
+		if isPending && standstill < noticeableStandstill && p.Age >= noticeableStandstill {
+			catchingUp[p.Reader] = true
 		}
 	}
-	return r
+
+	for i, p := range r.Partitions {
+		standstill := r.Standstills[p.ID]
+		isLongest := halted == nil || standstill > r.Standstills[halted.ID]
+		if standstill >= noticeableStandstill && isLongest && !catchingUp[p.Reader] {
+			halted = &r.Partitions[i]
+		}
+	}
+	return halted
 }
 
 // partition returns the lag in a pendingPartition.

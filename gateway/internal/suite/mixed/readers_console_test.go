@@ -141,6 +141,44 @@ func TestQueuePageShowsAStandstillBeforeTheAlert(t *testing.T) {
 	})
 }
 
+func TestQueuePageLetsPartitionsWaitForTheirTurn(t *testing.T) {
+	t.Parallel()
+	runSplitQueue(t, "", func(t *testing.T, l *splitQueue) {
+		const queue = "wide.fifo"
+		l.a.CreateQueue(queue, object{"FifoQueue": "true", "ContentBasedDeduplication": "true", "YdbMinActivePartitions": "8"})
+		r, err := topicclient.OpenReader(t.Context(), topicclient.ReaderOptions{
+			Driver: l.db, Topic: queue, Consumer: "ledger", AddConsumer: true,
+		})
+		testcheck.Must(t, err)
+		defer closeSDK(t, r)
+		for n := range 260 {
+			l.a.SendGrouped(queue, fmt.Sprintf("%c%d", 'a'+n%26, n))
+		}
+		v := l.b.OpenConsole(console.Options{})
+		warns := func() bool {
+			return strings.Contains(teststack.PageText(v.WantPage(http.StatusOK, "/ui/queues/"+queue, "ledger")), "committed nothing")
+		}
+
+		handled := 0
+		for _, err := range r.Batches(t.Context(), topicclient.BatchOptions{MaxMessages: 2}) {
+			testcheck.Must(t, err)
+			testcheck.Elapse(5 * time.Second)
+			if warns() {
+				t.Fatalf("the page warns after %d batches, although the reader commits every 5 s", handled)
+			}
+
+			handled++
+			if handled == 12 {
+				testcheck.Elapse(15 * time.Second)
+				if !warns() {
+					t.Error("the page does not warn of a reader that has stopped in all partitions")
+				}
+				break
+			}
+		}
+	})
+}
+
 func TestBannerNamesEachPlaceWithAStoppedReader(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
