@@ -18,17 +18,24 @@ func (s *Status) noteFailure(err error) {
 }
 
 // needsOperator reports whether a subscription will stay stalled until somebody changes a setting or a permission,
-// or creates a queue. An unknown error counts as temporary, because a removal discards the backlog of such a subscription.
+// or creates a dead-letter queue. An unknown error counts as temporary, because a removal discards the backlog of such a
+// subscription. So does a missing queue, which may just have been created. A removal looks that up itself.
 func needsOperator(err error) bool {
 	if denied, ok := errors.AsType[*deniedError](err); ok {
 		return !denied.deadLetters
 	}
-	lacksQueue := errors.Is(err, ErrNotCreated) || errors.Is(err, ydb.ErrHidden)
-	return lacksQueue || errors.As(err, new(settingsError)) || partition.IsLasting(err)
+	if notCreated, ok := errors.AsType[*notCreatedError](err); ok {
+		return notCreated.hasQueue
+	}
+	return errors.As(err, new(settingsError)) || errors.Is(err, ydb.ErrHidden) || partition.IsLasting(err)
 }
 
 // isHealthy reports whether the subscribed queue will get its pending messages if nobody intervenes.
 func (s *Subscription) isHealthy() bool {
 	failure := s.failure.Load()
-	return failure == nil || (!needsOperator(*failure) && !errors.As(*failure, new(*deniedError)))
+	if failure == nil {
+		return true
+	}
+	waits := errors.As(*failure, new(*deniedError)) || errors.Is(*failure, ErrNotCreated)
+	return !waits && !needsOperator(*failure)
 }

@@ -10,6 +10,18 @@ import (
 // would add that. Unless a dead-letter queue takes its messages, they wait until it is created, or until they expire.
 var ErrNotCreated = errors.New("it does not exist, but its YDB topic does; create or declare the queue, or unsubscribe")
 
+// notCreatedError is the ErrNotCreated of a subscription whose next message waits.
+type notCreatedError struct {
+	name     string // of the subscribed queue or the dead-letter queue
+	hasQueue bool   // the subscribed queue exists
+}
+
+func (e *notCreatedError) Error() string {
+	return fmt.Sprintf("the messages wait for queue %s: %v", e.name, ErrNotCreated)
+}
+
+func (*notCreatedError) Unwrap() error { return ErrNotCreated }
+
 // miss records a check that did not find a queue.
 type miss struct {
 	below      int64 // how far the SNS partition had been read when the check began
@@ -76,7 +88,7 @@ func (d *delivery) awaitQueue() error {
 	for _, name := range []string{d.settings.Queue, d.settings.DeadLetters} {
 		if to, known := d.targets[name]; known && to == nil && d.misses[name].notCreated {
 			delete(d.misses, name) // The next attempt checks the name again.
-			return fmt.Errorf("the messages wait for queue %s: %w", name, ErrNotCreated)
+			return &notCreatedError{name: name, hasQueue: d.targets[d.settings.Queue] != nil}
 		}
 	}
 	return nil

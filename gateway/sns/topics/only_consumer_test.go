@@ -2,6 +2,7 @@ package topics_test
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -173,6 +174,54 @@ func TestSubscriptionThatWaitsForAConsumerIsRemovedAtOnce(t *testing.T) {
 		if took := time.Since(began); took > time.Second {
 			t.Errorf("Unsubscribe took %v", took)
 		}
+	})
+}
+
+func TestRemovalFirstDeliversToAQueueThatWasJustCreated(t *testing.T) {
+	t.Parallel()
+	for _, action := range []string{"Unsubscribe", "DeleteTopic"} {
+		t.Run(action, func(t *testing.T) {
+			runWithConsumer(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+				const arn = teststack.TopicARNPrefix + "t"
+				topic := s.CreateSNSTopic("t", nil)
+				sub := s.SubscribeRaw(topic, onlyConsumer)
+				s.Publish(topic, "waits")
+				testcheck.Elapse(time.Minute)
+
+				s.CreateQueue(onlyConsumer, nil)
+				s.Publish(topic, "follows")
+				if action == "Unsubscribe" {
+					s.CallSNS(action, "SubscriptionArn", arn+":"+sub.ID)
+				} else {
+					s.CallSNS(action, "TopicArn", arn)
+				}
+				s.WantDrained(onlyConsumer, "waits", "follows")
+			})
+		})
+	}
+}
+
+func TestSubscriptionThatWaitsForItsDeadLetterQueueCanBeRemoved(t *testing.T) {
+	t.Parallel()
+	runWithConsumer(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		topic := s.CreateSNSTopic("t", nil)
+		s.CreateQueue("q", nil)
+		sub := s.SubscribeRaw(topic, "q", "RedrivePolicy", teststack.SubscriptionRedrivePolicy(onlyConsumer))
+
+		// A raw delivery cannot have this many attributes.
+		params := []string{"TopicArn", teststack.TopicARNPrefix + "t", "Message", "rejected"}
+		for i := range 11 {
+			prefix := fmt.Sprintf("MessageAttributes.entry.%d.", i+1)
+			params = append(params, prefix+"Name", fmt.Sprint("a", i))
+			params = append(params, prefix+"Value.DataType", "String", prefix+"Value.StringValue", "v")
+		}
+		s.CallSNS("Publish", params...)
+		testcheck.Elapse(time.Minute)
+		if got := s.SubscriptionStatus("t", "q").LastError; !strings.Contains(got, "wait for queue "+onlyConsumer) {
+			t.Fatalf("the subscription reports %q", got)
+		}
+
+		s.CallSNS("Unsubscribe", "SubscriptionArn", teststack.TopicARNPrefix+"t:"+sub.ID)
 	})
 }
 
