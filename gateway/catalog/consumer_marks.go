@@ -36,7 +36,8 @@ func (c *Catalog) IsReader(topic string, consumer *Ydb_Topic.Consumer) bool {
 }
 
 // IsReplacedBy returns a function that reports whether a consumer with the name of that of q is a reader's instead. The
-// function does no I/O. It uses the current entry, because a queue can be loaded before its Origin is stored.
+// function does no I/O. It uses the current entry, because a queue can be loaded before its Origin is stored. Until a scan
+// has done that, only a reader's mark of release 0.22 lets the queue use the consumer.
 func (c *Catalog) IsReplacedBy(q *Queue) func(*Ydb_Topic.Consumer) bool {
 	name := q.Name
 	return func(consumer *Ydb_Topic.Consumer) bool {
@@ -44,7 +45,8 @@ func (c *Catalog) IsReplacedBy(q *Queue) func(*Ydb_Topic.Consumer) bool {
 			return false
 		}
 		e, found := c.log.Entry(name)
-		return !found || e.IsReplacedBy(consumer)
+		awaitsOrigin := e.Origin == "" && !ydb.HasTimedReaderMark(consumer)
+		return !found || awaitsOrigin || e.IsReplacedBy(consumer)
 	}
 }
 

@@ -193,6 +193,16 @@ func TestEntryOfAnEarlierReleaseTakesNoLaterReadersConsumer(t *testing.T) {
 	}
 }
 
+// On a cluster, the first scan can take a while to store the origins of all queues.
+func TestEntryWithoutAnOriginIsNotLoadedOnAReadersConsumer(t *testing.T) {
+	t.Parallel()
+	shop := &Ydb_Topic.Consumer{Name: "shop", Attributes: ydb.ReaderMark()}
+	runBesideLookup(t, teststack.Options{}, shop, func(_ *testing.T, s *teststack.Stack) {
+		s.WantError("ReceiveMessage", object{"QueueUrl": "q@shop"}, http.StatusServiceUnavailable, "")
+		wantShop(s, false, false)
+	})
+}
+
 func TestQueueOnAReadersConsumerSurvivesTheResetOfItsMark(t *testing.T) {
 	t.Parallel()
 	shop := &Ydb_Topic.Consumer{Name: "shop", Attributes: map[string]string{"_version": "1700000000"}}
