@@ -51,7 +51,8 @@ type Status struct {
 	ARN string `json:"arn"`
 	// Queue is the name of the subscribed queue.
 	Queue string `json:"queue"`
-	// QueueExists reports whether that queue exists. If not, messages are dead-lettered or dropped.
+	// QueueExists reports whether that queue exists. If not, messages are dead-lettered or dropped. Instead of being
+	// dropped, they wait if the name is that of a consumer, or if auto_create_consumer is set and the YDB topic exists.
 	QueueExists bool `json:"queue_exists"`
 	// DeadLetterQueue is the target of the subscription's redrive policy, or empty.
 	DeadLetterQueue string `json:"dead_letter_queue"`
