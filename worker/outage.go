@@ -68,6 +68,12 @@ func (h *health) noteProgress() {
 	}
 }
 
+func (w *Worker) mode() mode {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.health.mode()
+}
+
 // outageEnd returns a channel that is closed when the present outage ends, or nil if there is none.
 func (w *Worker) outageEnd() <-chan struct{} {
 	w.mu.Lock()

@@ -34,7 +34,12 @@ func (d *delivery) waits() bool { return d.outcome.kind == kindWait }
 // pause returns d, whose outcome is Wait, to the queue without counting its receive. It reports whether the Worker is rid
 // of d. That is so even after an unanswered request, because another Worker may then have the message.
 func (w *Worker) pause(ctx context.Context, d *delivery) (left bool) {
-	err := w.undoReceive(ctx, d, d.outcome.after, settleDeadline(d.end))
+	longest := d.outcome.after
+	if w.mode() == probingHeld { // The server may accept an undo without a pause, and the Worker would receive d again at once.
+		longest = maxPause
+	}
+
+	err := w.undoReceive(ctx, d, longest, settleDeadline(d.end))
 	switch {
 	case permanent(err):
 		return false

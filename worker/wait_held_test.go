@@ -21,6 +21,7 @@ import (
 // withoutUndo imitates a server that does not know the prefix "uncounted:", until it is upgraded.
 type withoutUndo struct {
 	worker.SQS
+	undoes   bool // it rejects only pauses, as a gateway of 0.23 does
 	upgraded atomic.Bool
 	rejected atomic.Int64
 }
@@ -29,7 +30,8 @@ func (c *withoutUndo) ChangeMessageVisibilityBatch(
 	ctx context.Context, in *sqs.ChangeMessageVisibilityBatchInput, options ...func(*sqs.Options),
 ) (*sqs.ChangeMessageVisibilityBatchOutput, error) {
 	for i, e := range in.Entries {
-		if handle, ok := strings.CutPrefix(*e.ReceiptHandle, "uncounted:"); ok && !c.upgraded.Load() {
+		accepts := c.upgraded.Load() || c.undoes && e.VisibilityTimeout == 0
+		if handle, ok := strings.CutPrefix(*e.ReceiptHandle, "uncounted:"); ok && !accepts {
 			in.Entries[i].ReceiptHandle = new(unknownPrefix + handle)
 			c.rejected.Add(1)
 		}
@@ -66,6 +68,27 @@ func TestWithoutUndoWorkerHoldsOnlyWhatItsHandlersCould(t *testing.T) {
 			r.expectMetric("waiting_messages", 0)
 		})
 	}
+}
+
+// If the Worker returned the batches that it does not divide, it would receive them again at once.
+func TestOutageHasOneCallPerSecondIfTheServerOnlyUndoes(t *testing.T) {
+	bubble(t, func(t *testing.T, s *stack) {
+		c := newSink(s, "BulkHandler", "q")
+		c.server = &withoutUndo{SQS: s.client, undoes: true}
+		c.bulkSize, c.latency = 10, 400*time.Millisecond
+		c.fails = func(int) bool { return c.now() < 20*time.Second }
+		c.add(30)
+		r := c.start(false)
+		calls := func() int { return int(testcheck.MetricSum(t, r.registry, "sqsgate_worker_batches_total")) }
+
+		testcheck.Sleep(10500 * time.Millisecond)
+		earlier := calls()
+		testcheck.Sleep(5 * time.Second)
+		if got := calls() - earlier; got != 5 {
+			t.Errorf("%d calls in 5 seconds, want 5", got)
+		}
+		c.expectStored(20*time.Second, 5*time.Second)
+	})
 }
 
 // These cases need no pause.
