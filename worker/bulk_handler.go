@@ -12,13 +12,13 @@ import (
 // message loses its lease.
 //
 // In a FIFO queue, the messages of a group are in order. Once one of them has an outcome other than
-// [Ack] or [Drop], the handler must skip the later ones: whatever their outcomes, they follow
-// it into the next call after [Wait], and otherwise return to the queue. Under a redrive policy, a
-// batch has at most one message of each group.
+// [Ack] or [Drop], the handler must skip the later ones: whatever their outcomes, they are
+// handled again after it. Under a redrive policy, a batch has at most one message of each group.
 //
 // A call fails if it panics, exceeds Options.HandlerTimeout or returns the wrong number of outcomes.
 // It then deletes nothing. The Worker logs the failure, and calls the handler again with each tenth of
 // the batch, and so on. That uses up no attempts. Only a message that fails alone counts as [Unfinished].
+// These calls are made one after another, and the messages are deleted after the last, so make a failing call fail quickly.
 //
 // [Wait] divides a batch too, except in an outage, and only a message that gets it alone is paused. Messages that
 // have paused share no batch with new ones. After the time limit, one Wait applies to the whole batch.

@@ -21,7 +21,7 @@ type Handler func(ctx context.Context, m Message) Outcome
 // The Worker deletes the first finished messages with one call. If a message is left, next is
 // the outcome of batch[finished], and the later messages return to the queue. [Ack] means that no
 // message has failed: it deletes nothing more, and batch[finished] returns to the queue too. After
-// [Wait], the handler is called again with batch[finished:].
+// [Wait], the group continues at batch[finished], and the later messages lose no attempt either.
 //
 // A panic counts as 0 and [Unfinished]. So does an invalid result, which is logged: a count
 // outside 0 to len(batch), or 0 with Ack.

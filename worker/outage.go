@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// An outage begins when outageCalls messages in a row have got Wait in calls of their own, and outageTime has passed
+	// An outage begins when outageCalls calls in a row have returned Wait, even for one message, and outageTime has passed
 	// since the first. Shared calls do not count, because one bad message is enough to fail them. The time lets the Worker
 	// pass a series of bad messages at full speed. Any other outcome ends the outage.
 	outageCalls = 10

@@ -66,8 +66,9 @@ func Ack() Outcome { return Outcome{kind: kindAck} }
 // Other servers cannot pause a message, so it keeps its lease and occupies its handler. There, a shutdown or a crash
 // costs it an attempt, and so does the end of its lease, 12 hours after the receive.
 //
-// Once ten messages in a row have got Wait, over at least two seconds, the Worker assumes an outage. It then tries one
-// message per second, until a call has another outcome.
+// Once ten calls in a row have returned Wait, over at least two seconds, the Worker assumes an outage. They may all have the
+// same message. Calls of a [BulkHandler] with several messages do not count. The Worker then tries one message per second,
+// until a call has another outcome.
 func Wait(reason error) Outcome {
 	return Outcome{kind: kindWait, after: maxPause, reason: fmt.Sprint(reason)}
 }
