@@ -3,7 +3,10 @@ package topicclient
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	topicapi "sqsgate/internal/ydb"
 )
@@ -11,6 +14,9 @@ import (
 // markPartition is the partition of the mark, a position which says that the first positions are stored. No topic has such a
 // partition, and the number fits an application's column of 32 bits, whether that is signed or not.
 const markPartition = math.MaxInt32
+
+// maxConcurrentChecks is how many partitions the first start checks at once. No partition is read until all are checked.
+const maxConcurrentChecks = 16
 
 // beginning is what the assignments of a Reader share to store the first positions once.
 type beginning struct {
@@ -52,15 +58,9 @@ type firstPosition struct {
 // storeFirstPositions stores nothing unless all partitions pass their checks, because the database may be empty only until it
 // is restored, and any row could make that restore fail.
 func (r *Reader) storeFirstPositions(ctx context.Context, d *topicapi.Description, missingMark Position) error {
-	var firsts []firstPosition
-	for i := range d.Partitions {
-		first, err := r.findFirstPosition(ctx, &d.Partitions[i], d.ReadFrom)
-		if err != nil {
-			return err
-		}
-		if first.next > 0 {
-			firsts = append(firsts, first)
-		}
+	firsts, err := r.findFirstPositions(ctx, d)
+	if err != nil {
+		return err
 	}
 
 	mark := firstPosition{missing: missingMark, next: 1, writtenAt: time.Now().Truncate(time.Millisecond)}
@@ -74,6 +74,23 @@ func (r *Reader) storeFirstPositions(ctx context.Context, d *topicapi.Descriptio
 		}
 	}
 	return nil
+}
+
+// findFirstPositions returns the first positions that are above 0.
+func (r *Reader) findFirstPositions(ctx context.Context, d *topicapi.Description) ([]firstPosition, error) {
+	firsts := make([]firstPosition, len(d.Partitions))
+	checks, ctx := errgroup.WithContext(ctx)
+	checks.SetLimit(maxConcurrentChecks)
+	for i := range d.Partitions {
+		checks.Go(func() (err error) {
+			firsts[i], err = r.findFirstPosition(ctx, &d.Partitions[i], d.ReadFrom)
+			return err
+		})
+	}
+	if err := checks.Wait(); err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(firsts, func(first firstPosition) bool { return first.next == 0 }), nil
 }
 
 // findFirstPosition returns the position of a new consumer with the start time readFrom, which may be zero. It returns the

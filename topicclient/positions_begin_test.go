@@ -206,3 +206,21 @@ func TestRewindToTheFirstOffset(t *testing.T) {
 		l.wantBodies(t, "a a")
 	})
 }
+
+// No partition starts until all are checked, and each check waits for the database and, with StartAt, for the server.
+func TestFirstStartChecksPartitionsConcurrently(t *testing.T) {
+	t.Parallel()
+	const partitions = 32
+	runEvents(t, topicd.Options{}, partitions, func(t *testing.T, e events) {
+		e.fill(partitions, 1, 1)
+		l := newLedger(nil)
+		opts := l.options()
+		opts.Positions.Load = func(ctx context.Context, p *topicclient.Position) error {
+			time.Sleep(time.Second)
+			return l.load(ctx, p)
+		}
+		r := e.open(opts)
+		testcheck.Must(t, r.Consume(e.within(partitions*time.Second), topicclient.ConsumeOptions{Handler: l.handler(r)}))
+		l.wantEachOnce(t, partitions)
+	})
+}
