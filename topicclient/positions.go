@@ -85,7 +85,7 @@ func (r *Reader) loadPosition(ctx context.Context, c *claim) {
 		p, err = r.movePosition(ctx, c.partition, r.fit)
 	}
 	if err == nil {
-		err = r.checkNotFallen(p, c.stored)
+		err = r.checkNotFallen(ctx, c.assignment, p, c.stored)
 	}
 	r.loaded.Store(c.partition, p)
 	c.stored = p.Next
@@ -102,7 +102,7 @@ func (r *Reader) watchPosition(a *assignment) {
 
 		p, err := r.load(a.ctx, a.partition, r.topicID)
 		if err == nil {
-			err = r.checkNotFallen(p, stored)
+			err = r.checkNotFallen(a.ctx, a, p, stored)
 		}
 		if err != nil && !a.lost() { // After a restore of the server, the next assignment may have lowered the position.
 			r.reportPositionError(a.ctx, a, err)
@@ -111,12 +111,20 @@ func (r *Reader) watchPosition(a *assignment) {
 }
 
 // checkNotFallen compares a position with one that the database is known to have had.
-func (r *Reader) checkNotFallen(p Position, stored int64) error {
+func (r *Reader) checkNotFallen(ctx context.Context, a *assignment, p Position, stored int64) error {
 	if p.Next >= stored {
 		return nil
 	}
+	mark, err := r.load(ctx, markPartition, r.topicID)
+	if err != nil {
+		return err
+	}
+	advice := r.seekAdvice("oldest")
+	if mark.Next == 0 && a.readFrom > 0 {
+		advice = r.startTimeAdvice(time.UnixMilli(a.readFrom))
+	}
 	return fmt.Errorf("%w: the position of partition %d has fallen from %d to %d, so the database was restored; %s",
-		ErrPosition, p.Partition, stored, p.Next, r.seekAdvice("oldest"))
+		ErrPosition, p.Partition, stored, p.Next, advice)
 }
 
 // storePosition stores the position of a finished claim, unless the application has done so, as it may not if it has skipped the batch.

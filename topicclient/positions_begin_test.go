@@ -137,6 +137,31 @@ func TestRemedyForABackupWithoutPositionsNamesStartAt(t *testing.T) {
 	})
 }
 
+func TestRunningReaderNamesStartAtIfTheBackupPrecedesItsFirstStart(t *testing.T) {
+	t.Parallel()
+	for _, keepsMark := range []bool{true, false} {
+		runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
+			startAt := time.Now()
+			e.write(0, "a")
+			l := newLedger(nil)
+			r := e.open(topicclient.ReaderOptions{Positions: l.options().Positions, StartAt: startAt})
+			testcheck.Must(t, r.Consume(e.within(time.Second), topicclient.ConsumeOptions{Handler: l.handler(r)}))
+
+			l.positionsMu.Lock()
+			maps.DeleteFunc(l.positions, func(key positionKey, _ topicclient.Position) bool {
+				return key.partition == 0 || !keepsMark
+			})
+			l.positionsMu.Unlock()
+			want := "--to " + startAt.UTC().Format(time.RFC3339Nano)
+			if keepsMark {
+				want = "--to oldest"
+			}
+			err := r.Consume(e.within(2*time.Minute), topicclient.ConsumeOptions{Handler: l.handler(r)})
+			e.wantPositionError(err, "fallen from 1 to 0", want)
+		})
+	}
+}
+
 func TestPositionsBeyondANewConsumerAreLogged(t *testing.T) {
 	t.Parallel()
 	inReaderProfiles(t, 2, func(t *testing.T, e events) {
