@@ -249,3 +249,22 @@ func TestFirstStartChecksPartitionsConcurrently(t *testing.T) {
 		l.wantEachOnce(t, partitions)
 	})
 }
+
+// Such a reader looks like a new one, so it goes on. The warning is the only sign that a restore may have lost messages.
+func TestEmptyDatabaseIsLoggedIfTheCommittedMessagesHaveExpired(t *testing.T) {
+	t.Parallel()
+	inReaderProfiles(t, 2, func(t *testing.T, e events) {
+		e.write(0, "a", "b")
+		e.mustRun(newLedger(nil))
+		testcheck.Must(t, e.Control.Expire(eventsTopic))
+		e.write(0, "c")
+
+		empty := newLedger(nil)
+		logger, log := newLogger()
+		testcheck.Must(t, e.runLedger(empty, topicclient.ReaderOptions{Logger: logger}))
+		if len(log.Lines()) != 1 || log.Count("have expired", "partition=0", "start=2") != 1 {
+			t.Errorf("got the log %s, want one warning", log)
+		}
+		empty.wantBodies(t, "c")
+	})
+}
