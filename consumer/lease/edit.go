@@ -79,7 +79,7 @@ func (m *Machine) rejected(maxMessages int) []Pick {
 	pickIfHeld := func(offset int64) {
 		n, s, _ := m.lookup(offset)
 		x := &m.nodes.nodes[n]
-		if s == held && !x.isPaused() && x.at > m.now { // An unloaded message keeps its status after its deadline.
+		if s == held && !x.isPaused() {
 			picks = append(picks, Pick{Offset: offset, Receives: uint32(x.receives)})
 		}
 	}

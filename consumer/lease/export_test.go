@@ -9,6 +9,9 @@ func (m *Machine) Nodes() int { return len(m.nodes.nodes) }
 // LatePauses returns the number of messages and of FIFO groups whose pauses near the expiry are on record.
 func (m *Machine) LatePauses() (messages, groups int) { return len(m.late.since), len(m.late.groups) }
 
+// KeepsLatePauses reports whether the table of the messages' pauses near the expiry is allocated.
+func (m *Machine) KeepsLatePauses() bool { return m.late.since != nil }
+
 // Records returns the number of messages that the window has room for.
 func (m *Machine) Records() int {
 	n := 0

@@ -214,3 +214,30 @@ func TestDelaysOfGroupsAreForgotten(t *testing.T) {
 	p.now += 3 * day
 	fail(1)
 }
+
+// The search for obsolete delays scans all groups, so it must not run at each pause.
+func TestDelaysOfGroupsAreNotPrunedAtEachPause(t *testing.T) {
+	p := newPauser(t, lease.Config{FIFO: true, Retention: 32 * minute, MaxReceives: 1})
+	for _, want := range []int{1, 2, 1} {
+		p.step(lease.Input{Kind: lease.Load, Message: lease.Message{
+			Offset: p.m.Cursor(), WriteTime: p.now, SentTime: p.now - 24*minute, Group: hash(fmt.Sprint(p.now)),
+		}})
+		p.work(12*minute, 30*second, allFail)
+		if _, groups := p.m.LatePauses(); groups != want {
+			t.Fatalf("%d groups are on record, want %d", groups, want)
+		}
+	}
+}
+
+func TestEmptyQueueFreesItsLatePauses(t *testing.T) {
+	const count = 5000
+	p := newPauser(t, lease.Config{Retention: defaultRetention, MaxReceives: 1})
+	p.send(count, "")
+	p.now += 3 * day
+	p.pause(second, p.receive(count)...)
+	p.step(lease.Input{Kind: lease.Purge, Upto: count})
+	p.step(lease.Input{Kind: lease.Tick})
+	if p.m.KeepsLatePauses() {
+		t.Error("the table is still allocated")
+	}
+}
