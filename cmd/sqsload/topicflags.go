@@ -28,6 +28,7 @@ type topicFlags struct {
 	Token        string `group:"topic" name:"ydb-token" env:"SQSGATE_YDB_TOKEN" placeholder:"TOKEN" help:"Access token for the Topic API. Flags are visible in the process list, so prefer --ydb-token-file or the environment variable."`
 	TokenFile    string `group:"topic" name:"ydb-token-file" type:"path" placeholder:"FILE" help:"File that contains the access token. It is reloaded when it changes."`
 	CAFile       string `group:"topic" name:"ydb-ca-file" type:"path" placeholder:"FILE" help:"PEM CA certificates to trust for grpcs:// addresses."`
+	Balancer     string `group:"topic" name:"ydb-balancer" placeholder:"POLICY" help:"Nodes to use for the Topic API: random (any discovered node), nearest-dc or single (only the address in --topic, for a port forward or a mapped container port). Default: random."`
 }
 
 // partitions provides the partition statistics of queues.
@@ -52,6 +53,7 @@ func (f *topicFlags) connect(ctx context.Context, remote bool, secure tlsFlags) 
 		Connection: ydb.Options{
 			DSN: f.Topic, User: f.User, UserInDatabase: f.InDatabase, TokenFile: f.TokenFile, CAFile: f.CAFile,
 			Password: strings.TrimRight(f.Password, "\r\n"), Token: strings.TrimSpace(f.Token),
+			Balancer: ydb.Balancer(f.Balancer),
 		},
 		AllowRemote: remote, Root: f.Root, Consumer: f.Consumer,
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -87,11 +86,17 @@ func TestSourceWithoutTheConsumer(t *testing.T) {
 
 // A cluster on this machine may name others when it is asked for its nodes.
 func TestOtherMachinesOfTheCluster(t *testing.T) {
-	c := connect(t, ydb.Options{DSN: serve(t, topicd.Options{Advertise: "192.0.2.1:2135"}) + "/local"})
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	if _, err := c.Source("q").Partitions(ctx); err == nil || !strings.Contains(err.Error(), "--allow-remote") {
-		t.Errorf("%v", err)
+	dsn := serve(t, topicd.Options{Advertise: "192.0.2.1:2135"}) + "/local"
+	_, err := Connect(t.Context(), Options{Connection: ydb.Options{DSN: dsn}})
+	for _, remedy := range []string{"--allow-remote", "--ydb-balancer single"} {
+		if err == nil || !strings.Contains(err.Error(), remedy) {
+			t.Errorf("got %v, want an error that names %s", err, remedy)
+		}
+	}
+
+	c := connect(t, ydb.Options{DSN: dsn, Balancer: ydb.BalancerSingle})
+	if err := create(t.Context(), c, "/local/queues/q", 1); err != nil {
+		t.Errorf("with the single balancer: %v", err)
 	}
 }
 
