@@ -20,6 +20,13 @@ func (a *ahead) take(offset int64) uint32 {
 	return n
 }
 
+// slim frees the delivery state n of an unloaded message whose only receive was undone.
+func (a *ahead) slim(m *Machine, offset int64, n uint32) {
+	if m.nodes.nodes[n].receives == 0 {
+		m.nodes.recycle(a.take(offset))
+	}
+}
+
 // drop forgets the journaled states of the messages in [from, to), and ends their moves.
 func (a *ahead) drop(m *Machine, from, to int64) {
 	forget := func(offset int64, n uint32) {

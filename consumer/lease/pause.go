@@ -24,49 +24,55 @@ func (x *node) isPaused() bool { return x.flags&(nodePaused|nodeForced) == nodeP
 // hasPaused reports whether a loaded message has ever paused.
 func (m *Machine) hasPaused(ref uint32) bool { return m.nodes.nodes[m.window.at(ref).node].pauses > 0 }
 
-// pause ends a message's last receive, and hides the message for at most longest ms. n and ref are the results of lookup.
-func (m *Machine) pause(offset int64, n, ref uint32, longest int64) {
-	x := &m.nodes.nodes[n]
-	length := min(firstPause<<min(x.pauses, maxPauseDoublings), longest)
+// pause ends the receive, and hides its message for at most Input.Visibility.
+func (r namedReceive) pause() {
+	m, x := r.m, r.node()
+	isLoaded := r.ref != 0
+	length := min(firstPause<<min(x.pauses, maxPauseDoublings), r.in.Visibility)
 	counts := x.receives == maxReceives // A saturated count cannot be decremented.
-	if ref != 0 && !m.followsInGroup(ref) {
-		x.flags |= nodeSuspect
-	}
-	if ref != 0 && m.guardsExpiry() {
-		length = min(length, m.longestPause(ref))
-		counts = m.pauseCounts(ref) || counts
+	if isLoaded {
+		guard := expiryGuard{m, r.ref}
+		if !guard.followsInGroup() {
+			x.flags |= nodeSuspect
+		}
+		if guard.applies() {
+			length = min(length, guard.longestPause())
+			counts = guard.pauseCounts() || counts
+		}
 	}
 
 	if counts {
-		m.emit(Op{Kind: OpVisible, Offset: offset})
-		m.unbind(n)
+		m.emit(Op{Kind: OpVisible, Offset: r.in.Offset})
+		m.unbind(r.n)
 	} else {
-		m.dropReceive(offset, n, ref)
+		r.drop()
 	}
 	if x.pauses > 0 {
 		m.turns.yield(m.now, m.now-x.last)
 	}
 
-	op := Op{Kind: OpHide, Offset: offset, Deadline: min(m.now+length, maxTime)}
+	op := Op{Kind: OpHide, Offset: r.in.Offset, Deadline: min(m.now+length, maxTime)}
 	m.emit(op)
-	if ref == 0 {
-		x.pauses = min(x.pauses, maxPauses-1) + 1
+	if !isLoaded {
+		x.countPause()
 		m.applyHide(op)
 		return
 	}
 
-	m.withdraw(ref)
-	m.noteAttempt(ref, false)
-	x.pauses = min(x.pauses, maxPauses-1) + 1
+	m.withdraw(r.ref)
+	m.noteAttempt(r.ref, false)
+	x.countPause()
 	x.flags |= nodePaused
 	x.at = op.Deadline
-	r := m.window.at(ref)
-	m.setStatus(r, held)
-	m.wheel.add(&m.nodes, n)
+	rec := m.window.at(r.ref)
+	m.setStatus(rec, held)
+	m.wheel.add(&m.nodes, r.n)
 	if m.cfg.FIFO {
-		m.updateReady(r.group)
+		m.updateReady(rec.group)
 	}
 }
+
+func (x *node) countPause() { x.pauses = min(x.pauses, maxPauses-1) + 1 }
 
 // recoverPause marks the state of an unloaded message as paused. Its earlier pauses may be unknown, and so is its
 // place in its group.

@@ -45,78 +45,89 @@ type groupDelay struct {
 	at    int64 // when total last grew
 }
 
-// guardsExpiry reports whether messages can both expire and become dead letters.
-func (m *Machine) guardsExpiry() bool { return m.cfg.MaxReceives > 0 && m.cfg.Retention > 0 }
+func (d groupDelay) isObsolete(now, retention int64) bool { return now-d.at > retention/4 }
 
-// timeLeft returns the ms from the given time until a loaded message expires.
-func (m *Machine) timeLeft(ref uint32, from int64) int64 {
-	return m.expiresAt(m.window.at(ref).sent()) - from
+// setGroupDelay stores a delay that has just grown.
+func (l *latePauses) setGroupDelay(group Hash, delay groupDelay, retention int64) {
+	if l.groups == nil {
+		l.groups = make(map[Hash]groupDelay)
+	}
+	l.groups[group] = delay
+
+	if now := delay.at; now-l.pruned >= maxPatience {
+		l.pruned = now
+		maps.DeleteFunc(l.groups, func(_ Hash, d groupDelay) bool { return d.isObsolete(now, retention) })
+	}
 }
 
-func (m *Machine) longestPause(ref uint32) int64 { return max(m.timeLeft(ref, m.now)/8, 1) }
+// expiryGuard applies the rules to one loaded message.
+type expiryGuard struct {
+	m   *Machine
+	ref uint32
+}
 
-// noteLatePause records that a message was pausing at the given time, if that is in the last quarter of its retention. It
+// applies reports whether the message can both expire and become a dead letter.
+func (g expiryGuard) applies() bool { return g.m.cfg.MaxReceives > 0 && g.m.cfg.Retention > 0 }
+
+// timeLeft returns the ms from the given time until the message expires.
+func (g expiryGuard) timeLeft(from int64) int64 {
+	return g.m.expiresAt(g.m.window.at(g.ref).sent()) - from
+}
+
+func (g expiryGuard) longestPause() int64 { return max(g.timeLeft(g.m.now)/8, 1) }
+
+// notePause records that the message was pausing at the given time, if that is in the last quarter of its retention. It
 // returns the first such time, or 0.
-func (m *Machine) noteLatePause(ref uint32, at int64) (since int64) {
-	if m.timeLeft(ref, at) > m.cfg.Retention/4 {
+func (g expiryGuard) notePause(at int64) (since int64) {
+	if g.timeLeft(at) > g.m.cfg.Retention/4 {
 		return 0
 	}
 
-	if m.late.since == nil {
-		m.late.since = make(map[int64]int64)
+	late := &g.m.late
+	if late.since == nil {
+		late.since = make(map[int64]int64)
 	}
-	offset := m.window.offset(ref)
-	m.late.since[offset] = cmp.Or(m.late.since[offset], at)
-	return m.late.since[offset]
+	offset := g.m.window.offset(g.ref)
+	late.since[offset] = cmp.Or(late.since[offset], at)
+	return late.since[offset]
 }
 
 // pauseCounts records a pause that begins now, and reports whether it counts as a receive.
-func (m *Machine) pauseCounts(ref uint32) bool {
-	since := m.noteLatePause(ref, m.now)
+func (g expiryGuard) pauseCounts() bool {
+	m := g.m
+	since := g.notePause(m.now)
 	if since == 0 {
 		return false
 	}
 	m.late.sinceDelete = cmp.Or(m.late.sinceDelete, m.now)
-	if m.followsInGroup(ref) {
+	if g.followsInGroup() {
 		return false
 	}
 
-	patience := min(maxPatience, m.cfg.Retention/32)
+	retention := m.cfg.Retention
+	patience := min(maxPatience, retention/32)
 	counts := m.now-since >= patience || m.now-m.late.sinceDelete >= 3*patience
 	if !m.cfg.FIFO {
 		return counts
 	}
 
-	group := m.groups.all[m.window.at(ref).group].hash
+	group := m.groups.all[m.window.at(g.ref).group].hash
 	delay := m.late.groups[group]
-	if m.isObsolete(delay) {
+	if delay.isObsolete(m.now, retention) {
 		delay = groupDelay{}
 	}
-	counts = counts || delay.total >= m.cfg.Retention/16
+	counts = counts || delay.total >= retention/16
 	if counts && m.now-delay.at >= patience { // The messages of a batch have waited together.
-		m.setGroupDelay(group, groupDelay{total: delay.total + patience, at: m.now})
+		m.late.setGroupDelay(group, groupDelay{total: delay.total + patience, at: m.now}, retention)
 	}
 	return counts
 }
 
-func (m *Machine) isObsolete(delay groupDelay) bool { return m.now-delay.at > m.cfg.Retention/4 }
+func (g expiryGuard) followsInGroup() bool { return g.m.cfg.FIFO && g.m.waitsInGroup(g.ref) }
 
-func (m *Machine) setGroupDelay(group Hash, delay groupDelay) {
-	if m.late.groups == nil {
-		m.late.groups = make(map[Hash]groupDelay)
-	}
-	m.late.groups[group] = delay
-
-	if m.now-m.late.pruned >= maxPatience {
-		m.late.pruned = m.now
-		maps.DeleteFunc(m.late.groups, func(_ Hash, d groupDelay) bool { return m.isObsolete(d) })
-	}
-}
-
-func (m *Machine) followsInGroup(ref uint32) bool { return m.cfg.FIFO && m.waitsInGroup(ref) }
-
-// pausedTooLong reports whether a message has paused, and is about to expire.
-func (m *Machine) pausedTooLong(ref uint32) bool {
-	isSuspect := m.nodes.nodes[m.window.at(ref).node].flags&nodeSuspect != 0
-	return isSuspect && m.guardsExpiry() && m.timeLeft(ref, m.now) <= min(maxLastCall, m.cfg.Retention/8)
+// pausedTooLong reports whether the message has paused, and is about to expire.
+func (g expiryGuard) pausedTooLong() bool {
+	m := g.m
+	isSuspect := m.nodes.nodes[m.window.at(g.ref).node].flags&nodeSuspect != 0
+	return isSuspect && g.applies() && g.timeLeft(m.now) <= min(maxLastCall, m.cfg.Retention/8)
 }

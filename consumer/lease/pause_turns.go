@@ -44,8 +44,8 @@ func (t *pauseTurns) yield(now, took int64) {
 
 // nextGroup returns the ready FIFO group that goes next. others and resumed are how many groups of each kind the current
 // receive may still serve, and it decrements one of them.
-func (m *Machine) nextGroup(others, resumed *int) uint32 {
-	if *resumed > 0 && (*others == 0 || m.turns.take(m.now)) {
+func (t *pauseTurns) nextGroup(m *Machine, others, resumed *int) uint32 {
+	if *resumed > 0 && (*others == 0 || t.take(m.now)) {
 		*resumed--
 		return m.groups.resumedList.first()
 	}
@@ -54,8 +54,8 @@ func (m *Machine) nextGroup(others, resumed *int) uint32 {
 }
 
 // nextStandard returns the next message to deliver from a standard queue, or 0 if scope permits none.
-func (m *Machine) nextStandard(scope fairness.Scope) uint32 {
-	resumed := m.nextResumed()
+func (t *pauseTurns) nextStandard(m *Machine, scope fairness.Scope) uint32 {
+	resumed := t.nextResumed(m)
 	if resumed == 0 {
 		return m.nextUnpaused(scope)
 	}
@@ -63,23 +63,17 @@ func (m *Machine) nextStandard(scope fairness.Scope) uint32 {
 		return 0
 	}
 
-	if m.turns.take(m.now) {
+	if t.take(m.now) {
 		return resumed
 	}
 	return cmp.Or(m.nextUnpaused(scope), resumed)
 }
 
 // nextResumed returns the next message of a standard queue among those that have paused, or 0.
-func (m *Machine) nextResumed() uint32 {
+func (t *pauseTurns) nextResumed(m *Machine) uint32 {
 	first, second := m.resumed.first(), m.resumedNoisy.first()
-	if m.turns.noisyIsNext {
+	if t.noisyIsNext {
 		first, second = second, first
 	}
 	return m.nodes.nodes[cmp.Or(first, second)].ref
-}
-
-// retriesOnlyPaused reports whether there are visible retries, and all of them have paused.
-func (m *Machine) retriesOnlyPaused() bool {
-	resumed := m.resumedCount + m.groups.resumed
-	return resumed > 0 && resumed == m.retries+m.groups.retries
 }

@@ -124,7 +124,7 @@ func (m *Machine) moveOut(in Input) {
 func (m *Machine) moveNext(in Input) (count int) {
 	chunk := m.window.order.first() // where the search for messages without a cached body resumes
 	for count < in.Max && m.budget > 0 {
-		ref := m.nextStandard(fairness.Any)
+		ref := m.turns.nextStandard(m, fairness.Any)
 		if ref == 0 {
 			// A move can start without a cached body. Taking such messages in offset order lets the caller read each part
 			// of the log only once.
