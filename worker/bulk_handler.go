@@ -103,7 +103,7 @@ func (s stoppedGroups) includes(d *delivery) bool {
 // add stops the groups in which a call has left a message of batch in the queue.
 func (s stoppedGroups) add(batch []*delivery) {
 	for _, d := range batch {
-		if d.queue.fifo && !d.outcome.deletes() && d.outcome != untried && !s.includes(d) {
+		if d.queue.fifo && !d.outcome.deletes() && d.outcome != untried() && !s.includes(d) {
 			s[d.message.GroupID] = d.outcome
 		}
 	}

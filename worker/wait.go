@@ -19,12 +19,12 @@ const (
 	pauseCount = "ApproximatePauseCount"
 )
 
-// untried is the outcome of a message that waits although it has not failed in a call of its own. It needs no pause.
-var untried = Outcome{kind: kindWait}
+// untried returns the outcome of a message that waits although it has not failed in a call of its own. It needs no pause.
+func untried() Outcome { return Outcome{kind: kindWait} }
 
 func markUntried(list []*delivery) {
 	for _, d := range list {
-		d.outcome = untried
+		d.outcome = untried()
 		d.skipped = false
 	}
 }
@@ -45,7 +45,7 @@ func (w *Worker) pause(ctx context.Context, d *delivery) (left bool) {
 		return false
 	case err != nil:
 		w.failed(ctx, d, d.outcome, err)
-	case d.outcome == untried:
+	case d.outcome == untried():
 		w.metrics.returned.Inc()
 	}
 	return true

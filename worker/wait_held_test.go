@@ -176,7 +176,7 @@ func TestHeldMessageIsRetriedAfterGrowingPausesBesideNewOnes(t *testing.T) {
 
 func TestHeldMessagesArePausedOnceTheServerIsUpgraded(t *testing.T) {
 	for _, kind := range []string{"Handler", "BulkHandler"} {
-		stubCase(t, kind, func(t *testing.T, s *stack, c *stub) {
+		stubCase(t, kind, func(_ *testing.T, s *stack, c *stub) {
 			c.deliver(1, strings.Fields("a b c d e f g h i j")...)
 			o := holding(c, kind, new(database))
 			server := &withoutUndo{SQS: c}

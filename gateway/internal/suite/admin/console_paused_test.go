@@ -21,7 +21,7 @@ func TestConsoleShowsAPausedMessage(t *testing.T) {
 
 		for range 2 {
 			testcheck.Elapse(2 * time.Minute)
-			handle := "uncounted:" + s.Receive(queue, nil)[0]["ReceiptHandle"].(string)
+			handle := "uncounted:" + teststack.Text(s.Receive(queue, nil)[0]["ReceiptHandle"])
 			s.Call("ChangeMessageVisibility", object{"QueueUrl": queue, "ReceiptHandle": handle, "VisibilityTimeout": 60})
 		}
 		end := time.UnixMilli(s.PeekMessages("q.fifo/messages").Messages[0].VisibleAt).UTC().Format(time.DateTime)
