@@ -15,17 +15,17 @@ func (s *Status) noteFailure(err error) {
 	s.Failure = err.Error()
 	s.Temporary = !needsOperator(err)
 	s.DiskFull = ydb.DiskFull(err)
+	if notCreated, ok := errors.AsType[*notCreatedError](err); ok {
+		s.RejectedBy = notCreated.rejectedBy
+	}
 }
 
-// needsOperator reports whether a subscription will stay stalled until somebody changes a setting or a permission,
-// or creates a dead-letter queue. An unknown error counts as temporary, because a removal discards the backlog of such a
-// subscription. So does a missing queue, which may just have been created. A removal looks that up itself.
+// needsOperator reports whether a subscription will stay stalled until somebody changes a setting or a permission.
+// An unknown error counts as temporary, because a removal discards the backlog of such a subscription. So does a missing
+// queue or dead-letter queue, which may just have been created. A removal looks that up itself.
 func needsOperator(err error) bool {
 	if denied, ok := errors.AsType[*deniedError](err); ok {
 		return !denied.deadLetters
-	}
-	if notCreated, ok := errors.AsType[*notCreatedError](err); ok {
-		return notCreated.hasQueue
 	}
 	return errors.As(err, new(settingsError)) || errors.Is(err, ydb.ErrHidden) || partition.IsLasting(err)
 }

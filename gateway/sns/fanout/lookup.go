@@ -12,8 +12,8 @@ var ErrNotCreated = errors.New("it does not exist, but its YDB topic does; creat
 
 // notCreatedError is the ErrNotCreated of a subscription whose next message waits.
 type notCreatedError struct {
-	name     string // of the subscribed queue or the dead-letter queue
-	hasQueue bool   // the subscribed queue exists
+	name       string // of the subscribed queue or the dead-letter queue
+	rejectedBy string // the other of the two, if it exists
 }
 
 func (e *notCreatedError) Error() string {
@@ -85,10 +85,15 @@ func (d *delivery) missedAfter(name string, p *Publication) bool {
 // awaitQueue returns an ErrNotCreated if a message that is about to be dropped must wait for its queue or dead-letter
 // queue instead.
 func (d *delivery) awaitQueue() error {
-	for _, name := range []string{d.settings.Queue, d.settings.DeadLetters} {
+	names := []string{d.settings.Queue, d.settings.DeadLetters}
+	for i, name := range names {
 		if to, known := d.targets[name]; known && to == nil && d.misses[name].notCreated {
 			delete(d.misses, name) // The next attempt checks the name again.
-			return &notCreatedError{name: name, hasQueue: d.targets[d.settings.Queue] != nil}
+			err := &notCreatedError{name: name}
+			if other := names[1-i]; d.targets[other] != nil {
+				err.rejectedBy = other
+			}
+			return err
 		}
 	}
 	return nil

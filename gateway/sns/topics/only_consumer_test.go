@@ -201,23 +201,57 @@ func TestRemovalFirstDeliversToAQueueThatWasJustCreated(t *testing.T) {
 	}
 }
 
+// stallAtDeadLetterQueue returns the ARN of a subscription of the queue q. Its first message waits for the dead-letter
+// queue onlyConsumer, and the message "follows" waits behind it.
+func stallAtDeadLetterQueue(t *testing.T, s *teststack.Stack) string {
+	t.Helper()
+	topic := s.CreateSNSTopic("t", nil)
+	s.CreateQueue("q", nil)
+	sub := s.SubscribeRaw(topic, "q", "RedrivePolicy", teststack.SubscriptionRedrivePolicy(onlyConsumer))
+
+	// A raw delivery cannot have this many attributes.
+	params := []string{"TopicArn", teststack.TopicARNPrefix + "t", "Message", "rejected"}
+	for i := range 11 {
+		prefix := fmt.Sprintf("MessageAttributes.entry.%d.", i+1)
+		params = append(params, prefix+"Name", fmt.Sprint("a", i))
+		params = append(params, prefix+"Value.DataType", "String", prefix+"Value.StringValue", "v")
+	}
+	s.CallSNS("Publish", params...)
+	s.Publish(topic, "follows")
+	testcheck.Elapse(time.Minute)
+	if got := s.SubscriptionStatus("t", "q").LastError; !strings.Contains(got, "wait for queue "+onlyConsumer) {
+		t.Fatalf("the subscription reports %q", got)
+	}
+	return teststack.TopicARNPrefix + "t:" + sub.ID
+}
+
 func TestSubscriptionThatWaitsForItsDeadLetterQueueCanBeRemoved(t *testing.T) {
 	t.Parallel()
 	runWithConsumer(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
-		topic := s.CreateSNSTopic("t", nil)
-		s.CreateQueue("q", nil)
-		sub := s.SubscribeRaw(topic, "q", "RedrivePolicy", teststack.SubscriptionRedrivePolicy(onlyConsumer))
+		s.CallSNS("Unsubscribe", "SubscriptionArn", stallAtDeadLetterQueue(t, s))
+	})
+}
 
-		// A raw delivery cannot have this many attributes.
-		params := []string{"TopicArn", teststack.TopicARNPrefix + "t", "Message", "rejected"}
-		for i := range 11 {
-			prefix := fmt.Sprintf("MessageAttributes.entry.%d.", i+1)
-			params = append(params, prefix+"Name", fmt.Sprint("a", i))
-			params = append(params, prefix+"Value.DataType", "String", prefix+"Value.StringValue", "v")
-		}
-		s.CallSNS("Publish", params...)
+func TestRemovalFirstDeliversIfTheDeadLetterQueueWasJustCreated(t *testing.T) {
+	t.Parallel()
+	runWithConsumer(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		arn := stallAtDeadLetterQueue(t, s)
+		s.CreateQueue(onlyConsumer, nil)
+		s.CallSNS("Unsubscribe", "SubscriptionArn", arn)
+		s.WantDrained("q", "follows")
+	})
+}
+
+func TestWaitingSubscriptionWhoseDeadLetterQueueDeniesCanBeRemoved(t *testing.T) {
+	t.Parallel()
+	runWithConsumer(t, teststack.Options{Gateway: teststack.EnforcePolicies}, func(t *testing.T, s *teststack.Stack) {
+		topic := s.CreateSNSTopic("t", nil)
+		s.CreateQueue("dead", nil)
+		sub := s.SubscribeRaw(topic, onlyConsumer, "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
 		testcheck.Elapse(time.Minute)
-		if got := s.SubscriptionStatus("t", "q").LastError; !strings.Contains(got, "wait for queue "+onlyConsumer) {
+		s.Publish(topic, "waits")
+		testcheck.Elapse(time.Minute)
+		if got := s.SubscriptionStatus("t", onlyConsumer).LastError; !strings.Contains(got, "wait for queue "+onlyConsumer) {
 			t.Fatalf("the subscription reports %q", got)
 		}
 
