@@ -1,12 +1,14 @@
 package pgsink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	topicapi "sqsgate/internal/ydb"
@@ -26,6 +28,10 @@ func (s *Sink) Drop(ctx context.Context) error {
 
 // drop deletes the rows first. If it is interrupted, a new sink then fails at its positions, and does not inherit the old ones.
 func (s *Sink) drop(ctx context.Context) error {
+	if s.opts.Reader.Consumer == "" {
+		return errors.New("Options.Reader.Consumer is required")
+	}
+
 	hasConsumer, err := s.findStoppedConsumer(ctx)
 	if err != nil {
 		return err
@@ -45,7 +51,10 @@ func (s *Sink) drop(ctx context.Context) error {
 func (s *Sink) findStoppedConsumer(ctx context.Context) (found bool, _ error) {
 	topics := topicapi.Borrow(s.opts.Reader.Driver).Topics()
 	topic, err := topicapi.DescribeSettings(ctx, topics, s.opts.Reader.Topic)
-	if err != nil && !topicapi.Missing(err) {
+	if topicapi.Missing(err) {
+		return false, s.confirmTopicIsGone(ctx)
+	}
+	if err != nil {
 		return false, err
 	}
 	consumer := topicapi.ConsumerOf(topic, s.opts.Reader.Consumer)
@@ -65,6 +74,18 @@ func (s *Sink) findStoppedConsumer(ctx context.Context) (found bool, _ error) {
 		return false, errors.New("it is connected; stop all its instances first")
 	}
 	return true, nil
+}
+
+// confirmTopicIsGone asks the scheme service, because the Topic API also reports a topic as missing if the user may not
+// describe it.
+func (s *Sink) confirmTopicIsGone(ctx context.Context) error {
+	request := &Ydb_Scheme.DescribePathRequest{Path: s.opts.Reader.Topic}
+	resp, err := topicapi.Borrow(s.opts.Reader.Driver).Scheme().DescribePath(ctx, request)
+	err = topicapi.Operation(resp.GetOperation(), err, nil)
+	if topicapi.Missing(err) {
+		return nil
+	}
+	return fmt.Errorf("describing %s: %w", s.opts.Reader.Topic, cmp.Or(err, errors.New("it exists, but not as a topic")))
 }
 
 // deleteRows deletes the sink's rows for every topic that has had the path.

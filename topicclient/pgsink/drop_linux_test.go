@@ -8,6 +8,7 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
 
 	"sqsgate/internal/testing/testcheck"
+	"sqsgate/topicd"
 )
 
 func testDrop(t *testing.T, f *fixture) {
@@ -26,6 +27,7 @@ func testDrop(t *testing.T, f *fixture) {
 	}
 	testcheck.Must(t, f.db.Topic().Alter(t.Context(), orders, topicoptions.AlterWithAddConsumers(topictypes.Consumer{Name: "sqsgate"})))
 	wantRefusal("sqsgate", "a queue's own consumer")
+	wantRefusal("", "Reader.Consumer")
 	testcheck.Must(t, f.sink(opts).Drop(t.Context())) // There are no tables yet.
 
 	f.write(orders, 0, "a", "bad")
@@ -33,6 +35,9 @@ func testDrop(t *testing.T, f *fixture) {
 	stop := f.start(opts)
 	f.awaitCommits(opts)
 	wantRefusal("one", "connected")
+	undo := f.Control.Restrict(topicd.Grant{Permission: topicd.Connect, Path: "/local"})
+	wantRefusal("two", "UNAUTHORIZED")
+	undo()
 	wantRows("one two", "4")
 	stop()
 	f.awaitStopped(opts)
