@@ -35,6 +35,9 @@ func (r *round) createOnJobs(name string, pairs ...string) {
 
 // storeAsEarlierRelease stores what release 0.20 stored for a new queue: a create record with an odd salt, and a consumer
 // without a mark. The first request that names the queue creates its journal, and binds it.
+//
+// A queue that joins the topic comes from release 0.21, which marked the consumer but stored no origin. Without that mark,
+// the consumer would outlive its queue, as TestReleasedConsumers in cmd/sqsgate checks.
 func (r *round) storeAsEarlierRelease(name string) {
 	topic := "/local/" + r.jobs
 	_, consumer, joins := strings.Cut(name, "@")
@@ -51,6 +54,7 @@ func (r *round) storeAsEarlierRelease(name string) {
 
 	consumers := []*Ydb_Topic.Consumer{{Name: cmp.Or(consumer, teststack.DefaultConsumer)}}
 	if joins {
+		consumers[0].Attributes = ydb.GatewayMark()
 		r.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: topic, AddConsumers: consumers})
 		return
 	}
