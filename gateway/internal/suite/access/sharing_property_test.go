@@ -90,6 +90,7 @@ type sharingRun struct {
 	contents map[string][]string
 	written  map[string]string // the path to which each body was sent, until it is seen there
 	ended    []string          // prefixes of the names of routes that end with this step
+	closing  []string          // the routes that were permitted until the call that has just returned
 }
 
 // subscribed is an SNS subscription.
@@ -213,16 +214,35 @@ func (w *sharingRun) call() {
 
 func (w *sharingRun) step() {
 	w.succeeded = false
+	open := w.permittedRoutes()
 	w.call()
 	if !w.succeeded {
 		return // the next observation shows any effect of a failed call
 	}
+
+	// A call that denies a route first delivers what waits for it. Nothing may follow once the call has returned.
+	stillOpen := w.permittedRoutes()
+	w.closing = slices.DeleteFunc(open, func(name string) bool { return slices.Contains(stillOpen, name) })
+	if len(w.closing) > 0 {
+		w.observe()
+		w.closing = nil
+	}
+
 	testcheck.Elapse(50 * time.Millisecond)
 	w.observe()
 	for _, prefix := range w.ended {
 		maps.DeleteFunc(w.routes, func(name string, _ route) bool { return strings.HasPrefix(name, prefix) })
 	}
 	w.ended = nil
+}
+
+func (w *sharingRun) permittedRoutes() (names []string) {
+	for name, r := range w.routes {
+		if w.permits(r) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // observe reads the YDB topics, and requires a permitted cause for each new message.
@@ -294,7 +314,7 @@ func (w *sharingRun) explain(path, body string) {
 			candidates = append(candidates, name)
 			w.count("copied by "+r.kind, w.permits(r))
 			w.count("copied to a later queue", slices.ContainsFunc(w.on(path), func(q *resource) bool { return !slices.Contains(r.present, q.name) }))
-			permitted = permitted || w.permits(r)
+			permitted = permitted || w.permits(r) || slices.Contains(w.closing, name)
 		}
 	}
 	w.require(permitted, "%s has reached the YDB topic %s, but none of these routes is permitted: %q", body, path, candidates)
