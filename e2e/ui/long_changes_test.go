@@ -107,11 +107,12 @@ func TestStopReportsTheStepInFlight(t *testing.T) {
 		return true
 	})
 	b.open(200, "/ui/queues/q/messages/redrive?contains=ORD")
-	b.see("#change button", "Redrive 0 of 4,000 messages")
+	b.see("#change button:disabled", "Choose a destination")
 	if got := b.text("#change .warn"); !strings.Contains(got, "4,000 of the 4,000 messages") {
 		t.Errorf("the warning is %q, want its numbers written as on the button", got)
 	}
 	b.fill("#change", "to", "slow")
+	b.see("#change button", "Redrive 4,000 messages")
 	b.click("#change button")
 	select {
 	case <-inFlight:

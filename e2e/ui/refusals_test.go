@@ -49,7 +49,7 @@ func TestRefusedChangeSaysWhatItHasDone(t *testing.T) {
 	})
 	b.allow("400")
 	b.open(200, "/ui/queues/q/messages/redrive?contains=ORD")
-	b.see("#change button", "Redrive 0 of 1,500 messages")
+	b.see("#change button:disabled", "Choose a destination")
 	b.fill("#change", "to", "target")
 	b.see("#change button", "Redrive 1,500 messages")
 	b.click("#change button")
