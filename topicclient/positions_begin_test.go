@@ -241,7 +241,7 @@ func TestFirstStartChecksPartitionsConcurrently(t *testing.T) {
 		l := newLedger(nil)
 		opts := l.options()
 		opts.Positions.Load = func(ctx context.Context, p *topicclient.Position) error {
-			time.Sleep(time.Second)
+			testcheck.Sleep(time.Second)
 			return l.load(ctx, p)
 		}
 		r := e.open(opts)

@@ -64,7 +64,7 @@ func (w *Worker) process(ctx, handling context.Context, j *job) {
 		j.first().outcome = w.postpone(handling, j.first())
 	case j.yields:
 		for _, r := range j.runs {
-			r[0].outcome = yielded
+			r[0].outcome = yielded()
 		}
 	default:
 		w.handle(handling, j)

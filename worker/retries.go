@@ -8,8 +8,8 @@ import (
 // A retry is a call with messages that have paused in the queue. While retries fail, they may also hang, and a Worker cannot
 // choose what it receives. So it keeps them from taking all of its handlers.
 
-// yielded is the outcome of a message that pauses again without a call.
-var yielded = Outcome{kind: kindWait, after: maxPause}
+// yielded returns the outcome of a message that pauses again without a call.
+func yielded() Outcome { return Outcome{kind: kindWait, after: maxPause} }
 
 // retries is a Worker's state of its retries. Worker.mu guards it.
 type retries struct {

@@ -181,7 +181,7 @@ func TestRemovalFirstDeliversToAQueueThatWasJustCreated(t *testing.T) {
 	t.Parallel()
 	for _, action := range []string{"Unsubscribe", "DeleteTopic"} {
 		t.Run(action, func(t *testing.T) {
-			runWithConsumer(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+			runWithConsumer(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
 				const arn = teststack.TopicARNPrefix + "t"
 				topic := s.CreateSNSTopic("t", nil)
 				sub := s.SubscribeRaw(topic, onlyConsumer)
