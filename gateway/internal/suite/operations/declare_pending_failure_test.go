@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/declare"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/testing/testcheck"
@@ -40,7 +41,11 @@ func TestStuckDeclarationsReportMissingEntriesAfterTwoMinutes(t *testing.T) {
 	t.Parallel()
 	file := queuesFile("first", "refused", behindRefused)
 	file.Topics = shopFile().Topics
-	teststack.Run(t, awaiting(file), func(_ *testing.T, s *teststack.Stack) {
+	teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
+		// Its creation could otherwise wait behind the refused one, and be the progress of the second attempt.
+		_, _, err := s.Catalog.Create(t.Context(), catalog.CreateRequest{Name: "first"})
+		testcheck.Must(t, err)
+
 		allow := refuseQueue(s, "refused")
 		failToDeclare(s, file)
 		end := time.Now().Add(stuckLimit)
