@@ -20,16 +20,18 @@ import (
 	"sqsgate/internal/testing/testcheck"
 )
 
-// These are the steps of TestBilling in which an operator does what the manual and the programs say. Each begins and ends
-// with stopped ledgers that have every event once.
+// These are the steps of TestBilling in which an operator does what the manual and the programs say. Each begins and
+// ends with stopped ledgers that have every event once.
 
 // expectConnected checks that the commands show the running ledgers, and refuse to change them.
 func (b *billing) expectConnected() {
 	for _, name := range billingLedgers {
 		testcheck.Eventually(b.t, time.Minute, name+" is connected", func() bool { return b.reader(name).Connected })
 	}
-	for _, command := range [][]string{{"seek", "--to", "end"}, {"skip", "--partition", "0", "--offset", "0"}, {"drop"}} {
-		out, err := b.trySqsgate(slices.Concat([]string{"readers", command[0], billingQueue, "ledger", "--yes"}, command[1:])...)
+	commands := [][]string{{"seek", "--to", "end"}, {"skip", "--partition", "0", "--offset", "0"}, {"drop"}}
+	for _, command := range commands {
+		args := slices.Concat([]string{"readers", command[0], billingQueue, "ledger", "--yes"}, command[1:])
+		out, err := b.trySqsgate(args...)
 		if err == nil || !strings.Contains(out, "is connected") {
 			b.t.Fatalf("%s on a running reader: got %v and %q, want a refusal", command[0], err, out)
 		}
@@ -54,12 +56,14 @@ func (b *billing) restoreDatabase() {
 
 	b.succeed(b.pg.Client("pg_restore", "--clean", dump))
 	b.sendSome(20)
+	remedyPattern := regexp.MustCompile(`after a restore of the database, [^"]*"sqsgate ([^"]*)"`)
 	for _, name := range billingLedgers {
-		remedy := regexp.MustCompile(`after a restore of the database, [^"]*"sqsgate ([^"]*)"`).FindStringSubmatch(b.refusal(name))
+		remedy := remedyPattern.FindStringSubmatch(b.refusal(name))
 		if remedy == nil {
 			b.t.Fatalf("%s names no command for a restored database", name)
 		}
-		if out := b.sqsgate(append(strings.Fields(remedy[1]), "--yes")...); !strings.Contains(out, "leave them") || strings.Contains(out, "Follow") {
+		out := b.sqsgate(append(strings.Fields(remedy[1]), "--yes")...)
+		if !strings.Contains(out, "leave them") || strings.Contains(out, "Follow") {
 			b.t.Fatalf("the seek has printed %q, want the advice to leave the positions", out)
 		}
 	}
@@ -115,7 +119,9 @@ func (b *billing) recreateQueue() {
 	}
 	succeed(b.client().DeleteQueue(b.t.Context(), &sqs.DeleteQueueInput{QueueUrl: b.queueURL(billingQueue)}))(b.t)
 	testcheck.EventuallySucceeds(b.t, 2*time.Minute, "creating the queue", func() error {
-		_, err := b.client().CreateQueue(b.t.Context(), &sqs.CreateQueueInput{QueueName: aws.String(billingQueue), Attributes: map[string]string{"FifoQueue": "true"}})
+		attributes := map[string]string{"FifoQueue": "true"}
+		input := &sqs.CreateQueueInput{QueueName: aws.String(billingQueue), Attributes: attributes}
+		_, err := b.client().CreateQueue(b.t.Context(), input)
 		return err
 	})
 
@@ -154,7 +160,8 @@ func (b *billing) rebuildLedger(events int) {
 	b.succeed(b.command("drop", "ledger"))
 	b.pg.Query("TRUNCATE ledger")
 	b.startSink("ledger")
-	testcheck.Eventually(b.t, 2*time.Minute, "the ledger is rebuilt", func() bool { return b.pg.Number("SELECT count(*) FROM ledger") >= events })
+	isRebuilt := func() bool { return b.pg.Number("SELECT count(*) FROM ledger") >= events }
+	testcheck.Eventually(b.t, 2*time.Minute, "the ledger is rebuilt", isRebuilt)
 	b.stopSink("ledger")
 	if got := b.pg.Number("SELECT count(*) FROM ledger"); got != events {
 		b.t.Errorf("the rebuilt ledger has %d events, want %d", got, events)
@@ -201,11 +208,13 @@ func (b *billing) finishLedgers() {
 	b.t.Helper()
 	b.awaitStored("the ledgers", 0)
 	for _, name := range billingLedgers {
-		testcheck.Eventually(b.t, 2*time.Minute, name+" has finished", func() bool { return b.reader(name).Uncommitted == 0 })
+		hasFinished := func() bool { return b.reader(name).Uncommitted == 0 }
+		testcheck.Eventually(b.t, 2*time.Minute, name+" has finished", hasFinished)
 		b.stopSink(name)
 		b.awaitDisconnected(name)
 		b.expectNoRepetitions(name)
-		b.expectOrder(name, without(b.pg.Query(fmt.Sprintf("SELECT customer || '/' || number FROM %s ORDER BY id", name)), b.bad))
+		stored := b.pg.Query(fmt.Sprintf("SELECT customer || '/' || number FROM %s ORDER BY id", name))
+		b.expectOrder(name, without(stored, b.bad))
 		b.expectEvents("the repaired events of "+name, without(b.arrivals(name), b.sent()), b.bad)
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"sqsgate/topicclient"
 )
 
-// outboxRelay writes the events of its own customers with package topicclient. It marks its rows as sent one round late, so
-// it writes each of them twice.
+// outboxRelay writes the events of its own customers with package topicclient. It marks its rows as sent one round
+// late, so it writes each of them twice.
 type outboxRelay struct {
 	b        *billing
 	driver   *ydb.Driver
@@ -37,7 +37,8 @@ func (r *outboxRelay) write(count int) {
 	var rows []topicclient.Message
 	r.b.mu.Lock()
 	for range count {
-		customer, event, body := r.b.nextEvent(&r.b.good, billingCustomers+r.b.random.IntN(relayCustomers), "storage", 100)
+		customerNumber := billingCustomers + r.b.random.IntN(relayCustomers)
+		customer, event, body := r.b.nextEvent(&r.b.good, customerNumber, "storage", 100)
 		rows = append(rows, topicclient.Message{Body: []byte(body), GroupID: customer, DeduplicationID: event})
 	}
 	r.b.mu.Unlock()

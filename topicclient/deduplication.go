@@ -7,10 +7,12 @@ import (
 	"sqsgate/codec"
 )
 
-// A FIFO queue compares the messages of five minutes. For a send, it leaves a margin, because the send was already accepted.
+// A FIFO queue compares the messages of five minutes. For a send, it leaves a margin, because the send was already
+// accepted.
 const deduplicationInterval, sendMargin = 5 * time.Minute, 5 * time.Second
 
-// Deduplication is what a FIFO queue compares to recognize a repeated write. It assumes the narrower DeduplicationScope.
+// Deduplication is what a FIFO queue compares to recognize a repeated write. It assumes the narrower
+// DeduplicationScope.
 type Deduplication struct {
 	// Key is equal for the messages that are compared. It can be binary.
 	Key string
@@ -20,7 +22,8 @@ type Deduplication struct {
 	Since time.Time
 }
 
-// Repeats reports whether the queue drops the message, given the write time and the Queue of the last delivered one with its Key.
+// Repeats reports whether the queue drops the message, given the write time and the Queue of the last delivered one
+// with its Key.
 func (d *Deduplication) Repeats(writtenAt time.Time, queue int64) bool {
 	return writtenAt.After(d.Since) && (d.Queue == queue || d.Queue == 0 || queue == 0)
 }

@@ -23,7 +23,9 @@ func TestDeduplicationFollowsTheQueuesRule(t *testing.T) {
 		purged, applied bool // the queue was purged just before the send; an SNS topic has applied the ID
 		partition       int64
 	}
-	write, send, foreign := written{producer: "topicclient/", group: "g"}, written{producer: "sqsgate/", group: "g", queue: 1}, written{producer: "sdk", group: "g"}
+	write := written{producer: "topicclient/", group: "g"}
+	send := written{producer: "sqsgate/", group: "g", queue: 1}
+	foreign := written{producer: "sdk", group: "g"}
 	with := func(w written, change func(*written)) written {
 		change(&w)
 		return w
@@ -54,7 +56,8 @@ func TestDeduplicationFollowsTheQueuesRule(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
 				const topic = eventsTopic + ".fifo"
-				testcheck.Must(t, e.db.Topic().Create(t.Context(), topic, topicoptions.CreateWithMinActivePartitions(2)))
+				twoPartitions := topicoptions.CreateWithMinActivePartitions(2)
+				testcheck.Must(t, e.db.Topic().Create(t.Context(), topic, twoPartitions))
 				for i, w := range []written{c.first, c.second} {
 					testcheck.Elapse(time.Duration(i) * c.after)
 					var stamp *codec.Stamp
@@ -64,13 +67,20 @@ func TestDeduplicationFollowsTheQueuesRule(t *testing.T) {
 					if w.purged {
 						stamp.Generation = uint64(time.Now().UnixMilli() - 1)
 					}
-					record, err := codec.EncodeStamped(&codec.Message{GroupID: w.group, DeduplicationID: "id", PrivateDeduplication: true, Deduplicated: w.applied}, stamp)
+					message := codec.Message{
+						GroupID:              w.group,
+						DeduplicationID:      "id",
+						PrivateDeduplication: true,
+						Deduplicated:         w.applied,
+					}
+					record, err := codec.EncodeStamped(&message, stamp)
 					testcheck.Must(t, err)
 					record.Data = []byte{byte(i)}
 					testserver.Write(t, e.Conn, topic, w.partition, w.producer+strings.Repeat("2", i), record)
 				}
 
-				opts := topicclient.ReaderOptions{Driver: e.db, Topic: topic, Consumer: "analytics", AddConsumer: true, Positions: newLedger(nil).options().Positions}
+				opts := topicclient.ReaderOptions{Driver: e.db, Topic: topic, Consumer: "analytics", AddConsumer: true}
+				opts.Positions = newLedger(nil).options().Positions
 				r, err := topicclient.OpenReader(t.Context(), opts)
 				testcheck.Must(t, err)
 				defer e.close(r)
@@ -84,7 +94,9 @@ func TestDeduplicationFollowsTheQueuesRule(t *testing.T) {
 					break
 				}
 				first, second := got[0].Deduplication, got[1].Deduplication
-				if repeats := second != nil && second.Key == first.Key && second.Repeats(got[0].WrittenAt, first.Queue); repeats != c.want || got[1].Body == nil {
+				hasSameKey := second != nil && second.Key == first.Key
+				repeats := hasSameKey && second.Repeats(got[0].WrittenAt, first.Queue)
+				if repeats != c.want || got[1].Body == nil {
 					t.Errorf("%+v repeats %+v: got %t, want %t", second, first, repeats, c.want)
 				}
 			})

@@ -19,7 +19,8 @@ func TestReaderWithoutALoggerWarnsTheDefaultOne(t *testing.T) {
 
 	runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
 		e.write(0, "a")
-		r, err := topicclient.OpenReader(t.Context(), topicclient.ReaderOptions{Driver: e.db, Topic: eventsTopic, Consumer: "c", AddConsumer: true})
+		opts := topicclient.ReaderOptions{Driver: e.db, Topic: eventsTopic, Consumer: "c", AddConsumer: true}
+		r, err := topicclient.OpenReader(t.Context(), opts)
 		testcheck.Must(t, err)
 		defer e.close(r)
 		fail := func(context.Context, []topicclient.Received) error { return errSinkDown }

@@ -11,11 +11,12 @@ import (
 	topicapi "sqsgate/internal/ydb"
 )
 
-// markPartition is the partition of the mark, a position which says that the first positions are stored. No topic has such a
-// partition, and the number fits an application's column of 32 bits, whether that is signed or not.
+// markPartition is the partition of the mark, a position which says that the first positions are stored. No topic has
+// such a partition, and the number fits an application's column of 32 bits, whether that is signed or not.
 const markPartition = math.MaxInt32
 
-// maxConcurrentChecks is how many partitions the first start checks at once. No partition is read until all are checked.
+// maxConcurrentChecks is how many partitions the first start checks at once. No partition is read until all are
+// checked.
 const maxConcurrentChecks = 16
 
 // beginning is what the assignments of a Reader share to store the first positions once.
@@ -25,8 +26,9 @@ type beginning struct {
 	done    bool
 }
 
-// begin stores where the consumer begins in each partition that has no position, and then the mark. With the mark, a missing
-// position means offset 0, so a commit above that reveals a restore, also in a partition that is newer than the backup.
+// begin stores where the consumer begins in each partition that has no position, and then the mark. With the mark, a
+// missing position means offset 0, so a commit above that reveals a restore, also in a partition that is newer than the
+// backup.
 func (r *Reader) begin(ctx context.Context, d *topicapi.Description) error {
 	select {
 	case r.beginning.turn <- struct{}{}:
@@ -55,8 +57,8 @@ type firstPosition struct {
 	mayHaveLost bool
 }
 
-// storeFirstPositions stores nothing unless all partitions pass their checks, because the database may be empty only until it
-// is restored, and any row could make that restore fail.
+// storeFirstPositions stores nothing unless all partitions pass their checks, because the database may be empty only
+// until it is restored, and any row could make that restore fail.
 func (r *Reader) storeFirstPositions(ctx context.Context, d *topicapi.Description, missingMark Position) error {
 	firsts, err := r.findFirstPositions(ctx, d)
 	if err != nil {
@@ -93,9 +95,11 @@ func (r *Reader) findFirstPositions(ctx context.Context, d *topicapi.Description
 	return slices.DeleteFunc(firsts, func(first firstPosition) bool { return first.next == 0 }), nil
 }
 
-// findFirstPosition returns the position of a new consumer with the start time readFrom, which may be zero. It returns the
-// offset 0 if the partition has a position already.
-func (r *Reader) findFirstPosition(ctx context.Context, p *topicapi.Partition, readFrom time.Time) (firstPosition, error) {
+// findFirstPosition returns the position of a new consumer with the start time readFrom, which may be zero. It returns
+// the offset 0 if the partition has a position already.
+func (r *Reader) findFirstPosition(
+	ctx context.Context, p *topicapi.Partition, readFrom time.Time,
+) (firstPosition, error) {
 	unbound, err := r.load(ctx, p.ID, "")
 	if err != nil || unbound.Next > 0 {
 		return firstPosition{}, err
@@ -128,14 +132,16 @@ func (r *Reader) findFirstPosition(ctx context.Context, p *topicapi.Partition, r
 	return first, nil
 }
 
-// startTimeAdvice returns the remedy for a restored database that lacks the first positions. A seek removes the consumer's start
-// time, so positions must take its place.
+// startTimeAdvice returns the remedy for a restored database that lacks the first positions. A seek removes the
+// consumer's start time, so positions must take its place.
 func (r *Reader) startTimeAdvice(readFrom time.Time) string {
 	to := preciseStartTime(readFrom, r.beginning.startAt).UTC().Format(time.RFC3339Nano)
-	return r.seekAdvice(to) + ", and then call Follow, which also goes on without any messages that the topic has removed"
+	const follow = ", and then call Follow, which also goes on without any messages that the topic has removed"
+	return r.seekAdvice(to) + follow
 }
 
-// storeUnlessPresent reports whether it has stored the position. Another Reader that starts at the same time may be quicker.
+// storeUnlessPresent reports whether it has stored the position. Another Reader that starts at the same time may be
+// quicker.
 func (r *Reader) storeUnlessPresent(ctx context.Context, first firstPosition) (stored bool, _ error) {
 	to := first.missing
 	to.Next = first.next

@@ -19,7 +19,8 @@ import (
 // removeStartTime does what the command "readers seek" does after it has moved the reader back.
 func (e events) removeStartTime() {
 	e.t.Helper()
-	testcheck.Must(e.t, e.db.Topic().Alter(e.t.Context(), eventsTopic, topicoptions.AlterConsumerWithReadFrom("analytics", time.Unix(0, 0))))
+	change := topicoptions.AlterConsumerWithReadFrom("analytics", time.Unix(0, 0))
+	testcheck.Must(e.t, e.db.Topic().Alter(e.t.Context(), eventsTopic, change))
 }
 
 func TestRestoreIsNoticedInAQuietPartition(t *testing.T) {
@@ -58,7 +59,8 @@ func TestRestoreIsNoticedInAPartitionThatIsNewerThanTheBackup(t *testing.T) {
 		e.mustRun(l)
 		testcheck.Must(t, e.Control.Expire(eventsTopic))
 
-		e.wantPositionError(e.runLedger(backup, topicclient.ReaderOptions{}), "partition 1", "without the messages below 2")
+		err := e.runLedger(backup, topicclient.ReaderOptions{})
+		e.wantPositionError(err, "partition 1", "without the messages below 2")
 	})
 }
 
@@ -168,7 +170,8 @@ func TestPositionsBeyondANewConsumerAreLogged(t *testing.T) {
 		e.fill(2, 3, 1)
 		l := newLedger(nil)
 		e.mustRun(l)
-		testcheck.Must(t, e.db.Topic().Alter(t.Context(), eventsTopic, topicoptions.AlterWithDropConsumers("analytics")))
+		dropConsumer := topicoptions.AlterWithDropConsumers("analytics")
+		testcheck.Must(t, e.db.Topic().Alter(t.Context(), eventsTopic, dropConsumer))
 
 		logger, log := newLogger()
 		for range 2 {
@@ -245,12 +248,14 @@ func TestFirstStartChecksPartitionsConcurrently(t *testing.T) {
 			return l.load(ctx, p)
 		}
 		r := e.open(opts)
-		testcheck.Must(t, r.Consume(e.within(partitions*time.Second), topicclient.ConsumeOptions{Handler: l.handler(r)}))
+		ctx := e.within(partitions * time.Second)
+		testcheck.Must(t, r.Consume(ctx, topicclient.ConsumeOptions{Handler: l.handler(r)}))
 		l.wantEachOnce(t, partitions)
 	})
 }
 
-// Such a reader looks like a new one, so it goes on. The warning is the only sign that a restore may have lost messages.
+// Such a reader looks like a new one, so it goes on. The warning is the only sign that a restore may have lost
+// messages.
 func TestEmptyDatabaseIsLoggedIfTheCommittedMessagesHaveExpired(t *testing.T) {
 	t.Parallel()
 	inReaderProfiles(t, 2, func(t *testing.T, e events) {

@@ -12,8 +12,9 @@ import (
 	topicapi "sqsgate/internal/ydb"
 )
 
-// Follow raises the positions that are behind their partition's commit, so that an application with opts.Positions passes
-// the messages that an operator has skipped with a seek or a skip. It fails while a Reader is connected. It is safe to repeat.
+// Follow raises the positions that are behind their partition's commit, so that an application with opts.Positions
+// passes the messages that an operator has skipped with a seek or a skip. It fails while a Reader is connected. It is
+// safe to repeat.
 func Follow(ctx context.Context, opts ReaderOptions) error { return followCommits(ctx, opts, false) }
 
 // Rewind is like [Follow], but also lowers the positions to the commits, so that the application handles messages again
@@ -77,7 +78,8 @@ func (r *Reader) openPositions(ctx context.Context, opts *ReaderOptions) error {
 // startPosition returns the position of a new assignment. d has the consumer's offsets.
 func (r *Reader) startPosition(ctx context.Context, d *topicapi.Description, partition int64) (next int64, err error) {
 	if !topicapi.SameTopic(r.topicID, topicapi.TopicID(d.Topic.GetSelf())) {
-		return 0, fmt.Errorf("%w: the topic was recreated; leave the positions as they are, and start the reader again", ErrPosition)
+		const advice = "leave the positions as they are, and start the reader again"
+		return 0, fmt.Errorf("%w: the topic was recreated; %s", ErrPosition, advice)
 	}
 
 	if err := r.begin(ctx, d); err != nil {
@@ -98,7 +100,9 @@ func (r *Reader) startPosition(ctx context.Context, d *topicapi.Description, par
 }
 
 // checkPosition compares a position with the commit, and moves it past the messages that the topic has removed unread.
-func (r *Reader) checkPosition(ctx context.Context, d *topicapi.Description, position Position) (_ Position, err error) {
+func (r *Reader) checkPosition(
+	ctx context.Context, d *topicapi.Description, position Position,
+) (_ Position, err error) {
 	p := d.Partition(position.Partition)
 	wasRestored := d.Topic.GetAttributes()["_restores"] != "" // See topicd/restore.go.
 	// On a cluster, reading one message can cost seconds of the read quota, so a handover avoids it.
@@ -113,7 +117,8 @@ func (r *Reader) checkPosition(ctx context.Context, d *topicapi.Description, pos
 		return position, behindError(p, position.Next, r.restoreAdvice(p, position.Next))
 	case position.Next < p.Start:
 		r.warnOfExpiry(p, position.Next)
-		position.Next = p.Start // The server may raise the commit to the start, which must not look like a restore later.
+		// The server may raise the commit to the start, which must not look like a restore later.
+		position.Next = p.Start
 		return r.fit(ctx, position)
 	case position.Next > p.Start && p.Committed <= p.Start && !position.WrittenAt.Before(d.ReadFrom):
 		// A consumer that was dropped and added again looks the same as one after a seek, or on a restored server.
@@ -134,27 +139,31 @@ func (r *Reader) warnOfExpiry(p *topicapi.Partition, position int64) {
 
 // behindError describes a position that is behind the commit. advice is the remedy after a restore of the database.
 func behindError(p *topicapi.Partition, position int64, advice string) error {
-	return fmt.Errorf("%w: partition %d has the position %d, but is finished up to %d; after a restore of the database, %s; "+
-		"after a seek or a skip, or if the reader had no positions, call Follow of package topicclient or pgsink instead",
-		ErrPosition, p.ID, position, p.Committed, advice)
+	const afterSeek = "call Follow of package topicclient or pgsink instead"
+	finding := fmt.Sprintf("partition %d has the position %d, but is finished up to %d", p.ID, position, p.Committed)
+	return fmt.Errorf("%w: %s; after a restore of the database, %s; "+
+		"after a seek or a skip, or if the reader had no positions, %s", ErrPosition, finding, advice, afterSeek)
 }
 
 // restoreAdvice returns the remedy for a restored position that is behind the commit.
 func (r *Reader) restoreAdvice(p *topicapi.Partition, position int64) string {
 	advice := r.seekAdvice("oldest")
 	if position < p.Start {
-		advice += fmt.Sprintf(", and then call Follow to go on without the messages below %d, which the topic has removed", p.Start)
+		removed := fmt.Sprintf("the messages below %d, which the topic has removed", p.Start)
+		advice += ", and then call Follow to go on without " + removed
 	}
 	return advice
 }
 
 func (r *Reader) seekAdvice(to string) string {
-	return fmt.Sprintf(`stop all readers, leave the positions as they are, and run "sqsgate readers seek %s %s --to %s"`,
-		r.topic, r.consumer.Name, to)
+	command := fmt.Sprintf("sqsgate readers seek %s %s --to %s", r.topic, r.consumer.Name, to)
+	return `stop all readers, leave the positions as they are, and run "` + command + `"`
 }
 
 // movePosition loads a partition's position, and stores what move makes of it.
-func (r *Reader) movePosition(ctx context.Context, partition int64, move func(context.Context, Position) (Position, error)) (Position, error) {
+func (r *Reader) movePosition(
+	ctx context.Context, partition int64, move func(context.Context, Position) (Position, error),
+) (Position, error) {
 	unbound, err := r.load(ctx, partition, "") // It comes first, because another Reader clears it last.
 	stored, err2 := r.load(ctx, partition, r.topicID)
 	if err := cmp.Or(err, err2); err != nil {

@@ -54,11 +54,12 @@ func withTime(ctx context.Context, source topicapi.Source, p Position, end int64
 	return p, nil
 }
 
-// afterRemovedMessages returns a time for a position that follows a removed message, whose own time is unknown, but earlier.
+// afterRemovedMessages returns a time for a position that follows a removed message, whose own time is unknown, but
+// earlier.
 func afterRemovedMessages() time.Time { return time.Now().Truncate(time.Millisecond) }
 
-// lowerToTime returns the first offset below next whose message was written after t, or else next. There is such a message
-// only after a restore. Only topicd can be restored, and its write times rise with the offsets.
+// lowerToTime returns the first offset below next whose message was written after t, or else next. There is such a
+// message only after a restore. Only topicd can be restored, and its write times rise with the offsets.
 func lowerToTime(ctx context.Context, source topicapi.Source, next int64, t time.Time) (int64, error) {
 	// This is a binary search that tries the last message first, because that normally ends it.
 	low := int64(0)

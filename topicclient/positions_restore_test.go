@@ -35,7 +35,8 @@ func inRestores(t *testing.T, test func(t *testing.T, e *restorable)) {
 	for profile, marked := range map[topicd.Profile]bool{testserver.NoProfile: true, topicd.ProfileCloud: false} {
 		t.Run(string(profile), func(t *testing.T) {
 			disk := vfs.NewMem()
-			runEvents(t, topicd.Options{Profile: profile, FS: disk, DataDir: "data"}, 1, func(t *testing.T, base events) {
+			server := topicd.Options{Profile: profile, FS: disk, DataDir: "data"}
+			runEvents(t, server, 1, func(t *testing.T, base events) {
 				e := &restorable{events: base, disk: disk, marked: marked}
 				e.listen()
 				e.db = e.dial(func(ctx context.Context) (net.Conn, error) { return e.pipe.Load().Dial(ctx) })
@@ -184,13 +185,15 @@ func TestReaderRunsThroughARestore(t *testing.T) {
 		e.write(0, "a")
 		r := e.open(l.options())
 		backup := e.backUp()
-		oneBatch := topicclient.BatchOptions{MaxWait: 100 * time.Millisecond} // Both lost messages must reach the handler.
-		e.consume(r, topicclient.ConsumeOptions{Batch: oneBatch, Handler: func(ctx context.Context, batch []topicclient.Received) error {
+		handler := func(ctx context.Context, batch []topicclient.Received) error {
 			if string(batch[0].Body) == "lost" {
 				testcheck.Sleep(time.Minute)
 			}
 			return l.handler(r)(ctx, batch)
-		}})
+		}
+		// Both lost messages must reach the handler.
+		oneBatch := topicclient.BatchOptions{MaxWait: 100 * time.Millisecond}
+		e.consume(r, topicclient.ConsumeOptions{Batch: oneBatch, Handler: handler})
 		testcheck.Elapse(time.Second)
 		e.write(0, "lost", "lost")
 		e.restore(backup)
@@ -209,10 +212,12 @@ func TestEachTopicOfAPathHasItsOwnPositions(t *testing.T) {
 		r := e.open(l.options())
 		time.AfterFunc(time.Second, func() {
 			testcheck.Must(t, e.db.Topic().Drop(t.Context(), eventsTopic))
-			testcheck.Must(t, e.db.Topic().Create(t.Context(), eventsTopic, topicoptions.CreateWithConsumer(topictypes.Consumer{Name: "analytics"})))
+			consumer := topicoptions.CreateWithConsumer(topictypes.Consumer{Name: "analytics"})
+			testcheck.Must(t, e.db.Topic().Create(t.Context(), eventsTopic, consumer))
 			e.write(0, "b", "c", "d")
 		})
-		e.wantPositionError(r.Consume(e.within(15*time.Minute), topicclient.ConsumeOptions{Handler: l.handler(r)}), "recreated", "start the reader again")
+		err := r.Consume(e.within(15*time.Minute), topicclient.ConsumeOptions{Handler: l.handler(r)})
+		e.wantPositionError(err, "recreated", "start the reader again")
 		e.close(r)
 		e.mustRun(l)
 
@@ -241,7 +246,8 @@ func TestPositionMovesToOneTopicDespiteAFailure(t *testing.T) {
 		e.close(r)
 
 		testcheck.Must(t, e.db.Topic().Drop(t.Context(), eventsTopic))
-		testcheck.Must(t, e.db.Topic().Create(t.Context(), eventsTopic, topicoptions.CreateWithConsumer(topictypes.Consumer{Name: "analytics"})))
+		consumer := topicoptions.CreateWithConsumer(topictypes.Consumer{Name: "analytics"})
+		testcheck.Must(t, e.db.Topic().Create(t.Context(), eventsTopic, consumer))
 		e.write(0, "b", "c")
 		e.mustRun(l)
 		l.wantBodies(t, "a b c")

@@ -11,9 +11,9 @@ import (
 // sequenceExhausted is the SQLSTATE of a data exception that fails every row.
 const sequenceExhausted = "2200H"
 
-// IsBadRow reports whether PostgreSQL or pgx has refused the data itself: a value that is invalid or does not fit its column, a
-// violated constraint, an exceeded limit, a key that a statement has twice, or the exception of a trigger. It is false for
-// other errors, such as a refused connection, or a missing table or table partition.
+// IsBadRow reports whether PostgreSQL or pgx has refused the data itself: a value that is invalid or does not fit its
+// column, a violated constraint, an exceeded limit, a key that a statement has twice, or the exception of a trigger. It
+// is false for other errors, such as a refused connection, or a missing table or table partition.
 //
 // It cannot tell a bad row from a wrong constraint, which refuses healthy rows with the same error. See [Options].
 func IsBadRow(err error) bool {

@@ -3,6 +3,7 @@ package pgsink_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -12,10 +13,10 @@ import (
 )
 
 func TestIsBadRow(t *testing.T) {
-	for code, want := range map[string]bool{
-		"22P02": true, "22003": true, "23503": true, "23505": true, "54000": true, "21000": true, "44000": true, "P0001": true,
-		"2200H": false, "P0002": false, "57014": false, "08006": false, "25006": false, "40P01": false, "42P01": false, "53100": false, "57P01": false, "": false,
-	} {
+	badRows := []string{"22P02", "22003", "23503", "23505", "54000", "21000", "44000", "P0001"}
+	others := []string{"2200H", "P0002", "57014", "08006", "25006", "40P01", "42P01", "53100", "57P01", ""}
+	for _, code := range slices.Concat(badRows, others) {
+		want := slices.Contains(badRows, code)
 		if got := pgsink.IsBadRow(fmt.Errorf("inserting: %w", &pgconn.PgError{Code: code})); got != want {
 			t.Errorf("the SQLSTATE %q: got %t, want %t", code, got, want)
 		}
@@ -31,13 +32,14 @@ func TestIsBadRowLooksBeyondTheClass(t *testing.T) {
 		return err
 	}
 	tooLarge := encode(pgtype.Int4OID, int64(3_000_000_000))
+	tooLargeInCopy := &pgconn.PgError{Code: "57014", Message: "COPY from stdin failed: " + tooLarge.Error()}
 	for name, c := range map[string]struct {
 		err  error
 		want bool
 	}{
 		"large number":             {tooLarge, true},
 		"large element":            {encode(pgtype.Int4ArrayOID, []int64{1, 3_000_000_000}), true},
-		"large number in COPY":     {&pgconn.PgError{Code: "57014", Message: "COPY from stdin failed: " + tooLarge.Error()}, true},
+		"large number in COPY":     {tooLargeInCopy, true},
 		"wrong Go type":            {encode(pgtype.Int4OID, struct{}{}), false},
 		"wrong Go type of element": {encode(pgtype.Int4ArrayOID, []any{struct{}{}}), false},
 		"refused connection":       {&pgconn.PgError{Code: "22023", SeverityUnlocalized: "FATAL"}, false},

@@ -23,10 +23,10 @@ import (
 	"sqsgate/topicd"
 )
 
-// BenchmarkSink stores a backlog of random text in a table with a primary key, with one INSERT for each batch. It then inserts
-// the same batches from memory with a bare pgx loop for each partition, on the same pool. "ratio" is the sink's share of that
-// loop's rows per second. The topic server runs in this process, so it competes with PostgreSQL for the CPUs. "db-ns/row" is
-// PostgreSQL's CPU time.
+// BenchmarkSink stores a backlog of random text in a table with a primary key, with one INSERT for each batch. It then
+// inserts the same batches from memory with a bare pgx loop for each partition, on the same pool. "ratio" is the sink's
+// share of that loop's rows per second. The topic server runs in this process, so it competes with PostgreSQL for the
+// CPUs. "db-ns/row" is PostgreSQL's CPU time.
 func BenchmarkSink(b *testing.B) {
 	pg := testpostgres.New(b)
 	for _, load := range []struct{ size, count int }{{200, 128_000}, {5 << 10, 12_800}} {
@@ -90,7 +90,8 @@ func (f *fixture) fill(partition int64, count, size int, ids bool) {
 		for body.Len() < size {
 			body.WriteString(rand.Text())
 		}
-		m := codec.Message{Body: []byte(body.String()[:size]), GroupID: fmt.Sprint(partition), DelaySeconds: -1, PrivateDeduplication: true}
+		m := codec.Message{GroupID: fmt.Sprint(partition), DelaySeconds: -1, PrivateDeduplication: true}
+		m.Body = []byte(body.String()[:size])
 		if ids {
 			m.DeduplicationID = rand.Text()
 		}
@@ -103,7 +104,10 @@ func (f *fixture) fill(partition int64, count, size int, ids bool) {
 	}
 }
 
-func insertBodies(ctx context.Context, exec func(context.Context, string, ...any) (pgconn.CommandTag, error), batch []topicclient.Received) error {
+// execFunc is the method Exec of a pool or a transaction.
+type execFunc func(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
+
+func insertBodies(ctx context.Context, exec execFunc, batch []topicclient.Received) error {
 	bodies := make([]string, len(batch))
 	for i := range batch {
 		bodies[i] = string(batch[i].Body)

@@ -15,8 +15,8 @@ const readOnlyTransaction = "25006"
 
 var errReadOnly = errors.New("the connection is read-only, so it may lead to a standby")
 
-// withConnection runs work with a connection of the pool, for at most Options.Timeout. If that connection may have caused a
-// failure, it is closed, and the pool replaces it. The pool's other connections stay as they are.
+// withConnection runs work with a connection of the pool, for at most Options.Timeout. If that connection may have
+// caused a failure, it is closed, and the pool replaces it. The pool's other connections stay as they are.
 func (s *Sink) withConnection(ctx context.Context, work func(context.Context, *pgx.Conn) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
 	defer cancel()
@@ -33,8 +33,9 @@ func (s *Sink) withConnection(ctx context.Context, work func(context.Context, *p
 	return err
 }
 
-// suspectsConnection reports whether another connection might succeed. This one can lead to the former primary server, or
-// have cached the former type of a column. That can cause many errors, so no connection outlasts the wait for a message.
+// suspectsConnection reports whether another connection might succeed. This one can lead to the former primary server,
+// or have cached the former type of a column. That can cause many errors, so no connection outlasts the wait for a
+// message.
 func suspectsConnection(err error) bool {
 	refusal, ok := errors.AsType[*pgconn.PgError](err)
 	isReadOnly := errors.Is(err, errReadOnly) || (ok && refusal.Code == readOnlyTransaction)

@@ -4,7 +4,7 @@
 //
 // Any number of sinks and their instances can share the tables of [Schema]. Back them up together with your own tables.
 //
-// If the topic's name ends in ".fifo", the sink drops a message that repeats the group and the deduplication ID of one that
-// it has passed, wherever the queue would: for five minutes of write time. A purge does not remove the original from your
-// tables, so the sink also drops a write that repeats a purged one.
+// If the topic's name ends in ".fifo", the sink drops a message that repeats the group and the deduplication ID of one
+// that it has passed, wherever the queue would: for five minutes of write time. A purge does not remove the original
+// from your tables, so the sink also drops a write that repeats a purged one.
 package pgsink

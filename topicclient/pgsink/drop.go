@@ -14,9 +14,9 @@ import (
 	topicapi "sqsgate/internal/ydb"
 )
 
-// Drop retires the stopped sink. It deletes its positions, deduplication keys and rejects, and removes its consumer from the
-// topic, which needs the permission to alter the topic. It leaves the tables that the handler writes. A sink that starts
-// with the same name afterwards is a new one.
+// Drop retires the stopped sink. It deletes its positions, deduplication keys and rejects, and removes its consumer
+// from the topic, which needs the permission to alter the topic. It leaves the tables that the handler writes. A sink
+// that starts with the same name afterwards is a new one.
 //
 // Drop fails while an instance is connected. It is safe to repeat, and also works if the consumer or the topic is gone.
 func (s *Sink) Drop(ctx context.Context) error {
@@ -26,7 +26,8 @@ func (s *Sink) Drop(ctx context.Context) error {
 	return nil
 }
 
-// drop deletes the rows first. If it is interrupted, a new sink then fails at its positions, and does not inherit the old ones.
+// drop deletes the rows first. If it is interrupted, a new sink then fails at its positions, and does not inherit the
+// old ones.
 func (s *Sink) drop(ctx context.Context) error {
 	if s.opts.Reader.Consumer == "" {
 		return errors.New("Options.Reader.Consumer is required")
@@ -85,7 +86,8 @@ func (s *Sink) confirmTopicIsGone(ctx context.Context) error {
 	if topicapi.Missing(err) {
 		return nil
 	}
-	return fmt.Errorf("describing %s: %w", s.opts.Reader.Topic, cmp.Or(err, errors.New("it exists, but not as a topic")))
+	cause := cmp.Or(err, errors.New("it exists, but not as a topic"))
+	return fmt.Errorf("describing %s: %w", s.opts.Reader.Topic, cause)
 }
 
 // deleteRows deletes the sink's rows for every topic that has had the path.

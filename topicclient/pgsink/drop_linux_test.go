@@ -15,7 +15,8 @@ func testDrop(t *testing.T, f *fixture) {
 	opts, other := f.options(orders, "one"), f.options(orders, "two")
 	wantRefusal := func(consumer, reason string) {
 		t.Helper()
-		if err := f.sink(f.options(orders, consumer)).Drop(t.Context()); err == nil || !strings.Contains(err.Error(), reason) {
+		err := f.sink(f.options(orders, consumer)).Drop(t.Context())
+		if err == nil || !strings.Contains(err.Error(), reason) {
 			t.Errorf("dropping %s: got %v, want an error with %q", consumer, err, reason)
 		}
 	}
@@ -25,7 +26,8 @@ func testDrop(t *testing.T, f *fixture) {
 		f.want("SELECT consumer FROM sqsgate_rejects ORDER BY 1", consumers)
 		f.want("SELECT count(*)::text FROM sqsgate_deduplication", keys)
 	}
-	testcheck.Must(t, f.db.Topic().Alter(t.Context(), orders, topicoptions.AlterWithAddConsumers(topictypes.Consumer{Name: "sqsgate"})))
+	addQueueConsumer := topicoptions.AlterWithAddConsumers(topictypes.Consumer{Name: "sqsgate"})
+	testcheck.Must(t, f.db.Topic().Alter(t.Context(), orders, addQueueConsumer))
 	wantRefusal("sqsgate", "a queue's own consumer")
 	wantRefusal("", "Reader.Consumer")
 	testcheck.Must(t, f.sink(opts).Drop(t.Context())) // There are no tables yet.

@@ -11,7 +11,8 @@ import (
 type handlerError struct {
 	cause error
 	text  string // without the bodies that PostgreSQL or pgx has quoted
-	// rejects means that the batch is a single message, which is to be rejected. waits means that it is one that is not.
+	// rejects means that the batch is a single message, which is to be rejected. waits means that it is one that is
+	// not.
 	rejects, waits bool
 }
 
@@ -37,8 +38,8 @@ func waits(err error) bool {
 	return ok && failure.waits
 }
 
-// withoutBodies makes the text of an error fit for the log. pgx prints a whole argument that it cannot encode, which can be
-// all bodies of a batch. PostgreSQL quotes a value that it cannot parse.
+// withoutBodies makes the text of an error fit for the log. pgx prints a whole argument that it cannot encode, which
+// can be all bodies of a batch. PostgreSQL quotes a value that it cannot parse.
 func withoutBodies(text string, batch []topicclient.Received) string {
 	if e, found := findEncodingError(text); found {
 		reason, _, _ := strings.Cut(e.reason, cannotEncode) // It can go on to print an element of the value.
@@ -54,13 +55,15 @@ func withoutBodies(text string, batch []topicclient.Received) string {
 
 const cannotEncode = "unable to encode "
 
-// encodingError has the parts of pgx's error for a value that it cannot encode. That error has no type, and COPY passes on
-// only its text: PREFIX unable to encode VALUE into binary format for int4 (OID 23): REASON.
+// encodingError has the parts of pgx's error for a value that it cannot encode. That error has no type, and COPY passes
+// on only its text: PREFIX unable to encode VALUE into binary format for int4 (OID 23): REASON.
 type encodingError struct{ prefix, target, reason string }
 
 func findEncodingError(text string) (_ encodingError, found bool) {
 	prefix, rest, found := strings.Cut(text, cannotEncode)
-	valueEnd := max(strings.LastIndex(rest, " into binary format for "), strings.LastIndex(rest, " into text format for "))
+	binaryTarget := strings.LastIndex(rest, " into binary format for ")
+	textTarget := strings.LastIndex(rest, " into text format for ")
+	valueEnd := max(binaryTarget, textTarget)
 	if !found || valueEnd < 0 {
 		return encodingError{}, false
 	}

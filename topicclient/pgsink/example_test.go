@@ -28,7 +28,8 @@ func Example() {
 		Reader: topicclient.ReaderOptions{Driver: db, Topic: "orders.fifo", Consumer: "history", AddConsumer: true},
 		Handler: func(ctx context.Context, tx pgx.Tx, batch []topicclient.Received) error {
 			row := func(i int) ([]any, error) { return []any{batch[i].GroupID, batch[i].Body}, nil }
-			_, err := tx.CopyFrom(ctx, pgx.Identifier{"history"}, []string{"customer", "event"}, pgx.CopyFromSlice(len(batch), row))
+			rows := pgx.CopyFromSlice(len(batch), row)
+			_, err := tx.CopyFrom(ctx, pgx.Identifier{"history"}, []string{"customer", "event"}, rows)
 			return err
 		},
 	})

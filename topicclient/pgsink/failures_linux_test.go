@@ -21,7 +21,8 @@ import (
 
 func (f *fixture) awaitLog(texts ...string) string {
 	f.t.Helper()
-	testcheck.Eventually(f.t, patience, fmt.Sprintf("the log has %q", texts), func() bool { return f.log.Count(texts...) > 0 })
+	isLogged := func() bool { return f.log.Count(texts...) > 0 }
+	testcheck.Eventually(f.t, patience, fmt.Sprintf("the log has %q", texts), isLogged)
 	return f.log.Lines(texts...)[0]
 }
 
@@ -46,7 +47,8 @@ func testWrongMigration(t *testing.T, f *fixture) {
 	f.write(orders, 1, "c")
 	f.start(opts)
 	f.awaitLog("its partition waits", "offset=1", "23514")
-	testcheck.Eventually(t, patience, "the partition counts as blocked", func() bool { return reader.Load().Stats().Blocked == 1 })
+	isBlocked := func() bool { return reader.Load().Stats().Blocked == 1 }
+	testcheck.Eventually(t, patience, "the partition counts as blocked", isBlocked)
 	f.wantStored("one", "a")
 
 	f.exec("ALTER TABLE events DROP CONSTRAINT good")
@@ -55,7 +57,8 @@ func testWrongMigration(t *testing.T, f *fixture) {
 	f.want("SELECT error FROM sqsgate_rejects", "")
 }
 
-// In the first partition, no message precedes the bad one, so there is no position yet. Both sinks wait at the same offsets.
+// In the first partition, no message precedes the bad one, so there is no position yet. Both sinks wait at the same
+// offsets.
 func testSkipStatement(t *testing.T, f *fixture) {
 	const topic = "/local/two.fifo"
 	f.createTopic(topic, 2)
@@ -67,16 +70,18 @@ func testSkipStatement(t *testing.T, f *fixture) {
 	f.start(opts)
 	f.start(other)
 
+	statementPattern := regexp.MustCompile(`skip_sql="(UPDATE sqsgate_positions [^;]*;)"`)
 	var statements []string
 	for _, place := range []string{"partition=0 offset=0", "partition=1 offset=1"} {
 		f.awaitLog("skip_sql", "consumer=two", place)
 		line := f.awaitLog("skip_sql", "consumer=one", place)
-		statements = append(statements, regexp.MustCompile(`skip_sql="(UPDATE sqsgate_positions [^;]*;)"`).FindStringSubmatch(line)[1])
+		statements = append(statements, statementPattern.FindStringSubmatch(line)[1])
 	}
 	for range 2 { // The second time is late.
 		f.exec(strings.Join(slices.Repeat(statements, 2), ""))
 		testcheck.Eventually(t, patience, "the sink goes on", func() (done bool) {
-			testcheck.Must(t, f.pool.QueryRow(t.Context(), "SELECT count(*) >= 3 FROM events WHERE sink = 'one'").Scan(&done))
+			row := f.pool.QueryRow(t.Context(), "SELECT count(*) >= 3 FROM events WHERE sink = 'one'")
+			testcheck.Must(t, row.Scan(&done))
 			return done
 		})
 	}

@@ -32,7 +32,8 @@ const (
 	patience = time.Minute
 )
 
-// fixture is a topic server, and a schema whose table "events" rejects the bodies that begin with "bad". They run in real time.
+// fixture is a topic server, and a schema whose table "events" rejects the bodies that begin with "bad". They run in
+// real time.
 type fixture struct {
 	*testserver.Server
 	t      testing.TB
@@ -51,7 +52,8 @@ func newFixture(t testing.TB, pg *testpostgres.Server, opts topicd.Options) *fix
 	t.Cleanup(func() { testcheck.Must(t, f.db.Close(context.WithoutCancel(t.Context()))) })
 
 	f.pool = f.connect(pg.URL)
-	f.exec("CREATE SCHEMA " + f.schema + "; CREATE TABLE events (id serial, sink text, body text CONSTRAINT good CHECK (body NOT LIKE 'bad%'))")
+	f.exec("CREATE SCHEMA " + f.schema)
+	f.exec("CREATE TABLE events (id serial, sink text, body text CONSTRAINT good CHECK (body NOT LIKE 'bad%'))")
 	return f
 }
 
@@ -63,11 +65,15 @@ func (f *fixture) connect(url string) *pgxpool.Pool {
 }
 
 func (f *fixture) createTopic(path string, partitions int64) {
+	writeSpeed := topictypes.AutoPartitioningWriteSpeedStrategy{
+		StabilizationWindow:  time.Hour,
+		UpUtilizationPercent: 100,
+	}
 	testcheck.Must(f.t, f.db.Topic().Create(f.t.Context(), path,
 		topicoptions.CreateWithMinActivePartitions(partitions), topicoptions.CreateWithMaxActivePartitions(100),
 		topicoptions.CreateWithAutoPartitioningSettings(topictypes.AutoPartitioningSettings{
 			AutoPartitioningStrategy:           topictypes.AutoPartitioningStrategyScaleUp,
-			AutoPartitioningWriteSpeedStrategy: topictypes.AutoPartitioningWriteSpeedStrategy{StabilizationWindow: time.Hour, UpUtilizationPercent: 100},
+			AutoPartitioningWriteSpeedStrategy: writeSpeed,
 		})))
 }
 
@@ -93,24 +99,30 @@ func (f *fixture) wantStored(sink, want string) {
 	f.want("SELECT body FROM events WHERE sink = '"+sink+"' ORDER BY id", want)
 }
 
-// write stores messages of one group in a partition, as package topicclient does. Each body is its own deduplication ID.
+// write stores messages of one group in a partition, as package topicclient does. Each body is its own deduplication
+// ID.
 func (f *fixture) write(topic string, partition int64, bodies ...string) {
 	f.t.Helper()
 	var records []codec.Record
 	for _, body := range bodies {
-		record, err := codec.Encode(&codec.Message{Body: []byte(body), GroupID: "g", DeduplicationID: body, DelaySeconds: -1, PrivateDeduplication: true})
+		message := codec.Message{GroupID: "g", DeduplicationID: body, DelaySeconds: -1, PrivateDeduplication: true}
+		message.Body = []byte(body)
+		record, err := codec.Encode(&message)
 		testcheck.Must(f.t, err)
 		records = append(records, record)
 	}
 	testserver.Write(f.t, f.Conn, topic, partition, codec.LibraryProgram+"/"+rand.Text(), records...)
 }
 
-// options describes a sink that stores the bodies in the table "events", under its consumer's name. It rejects bad rows.
+// options describes a sink that stores the bodies in the table "events", under its consumer's name. It rejects bad
+// rows.
 func (f *fixture) options(topic, consumer string) pgsink.Options {
+	reader := topicclient.ReaderOptions{Driver: f.db, Topic: topic, Consumer: consumer, AddConsumer: true}
+	reader.Logger = slog.New(slog.NewTextHandler(&f.log, nil))
 	return pgsink.Options{
 		Pool:   f.pool,
 		Reject: pgsink.IsBadRow,
-		Reader: topicclient.ReaderOptions{Driver: f.db, Topic: topic, Consumer: consumer, AddConsumer: true, Logger: slog.New(slog.NewTextHandler(&f.log, nil))},
+		Reader: reader,
 		Handler: func(ctx context.Context, tx pgx.Tx, batch []topicclient.Received) error {
 			var bodies []string
 			for _, m := range batch {
@@ -150,8 +162,9 @@ func (f *fixture) start(opts pgsink.Options) (stop func()) {
 // await waits until no partition of a reader matches.
 func (f *fixture) await(opts pgsink.Options, what string, matches func(topicapi.Partition) bool) {
 	f.t.Helper()
+	request := topicapi.DescribeRequest{Path: opts.Reader.Topic, Consumer: opts.Reader.Consumer}
 	testcheck.Eventually(f.t, patience, what, func() bool {
-		d, err := topicapi.Describe(f.t.Context(), f.Conn.Topics(), topicapi.DescribeRequest{Path: opts.Reader.Topic, Consumer: opts.Reader.Consumer})
+		d, err := topicapi.Describe(f.t.Context(), f.Conn.Topics(), request)
 		return err == nil && !slices.ContainsFunc(d.Partitions, matches)
 	})
 }
@@ -178,5 +191,6 @@ func (f *fixture) awaitStopped(opts pgsink.Options) {
 // seek moves a stopped reader in one partition.
 func (f *fixture) seek(opts pgsink.Options, partition, offset int64) {
 	f.t.Helper()
-	testcheck.Must(f.t, f.db.Topic().CommitOffset(f.t.Context(), opts.Reader.Topic, partition, opts.Reader.Consumer, offset))
+	err := f.db.Topic().CommitOffset(f.t.Context(), opts.Reader.Topic, partition, opts.Reader.Consumer, offset)
+	testcheck.Must(f.t, err)
 }

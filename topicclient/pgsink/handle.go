@@ -42,9 +42,12 @@ func pass(
 	return withoutRepeats(ctx, tx, positionID, to, batch)
 }
 
-// callHandler runs a transaction in which the handler gets the messages that take returns, if there are any. An error of the
-// handler or of the commit is a handlerError. The sink's own statements never make it reject a message.
-func (s *Sink) callHandler(ctx context.Context, take func(context.Context, pgx.Tx) ([]topicclient.Received, error)) error {
+// takeFunc runs the sink's own statements of a transaction, and returns the messages for the handler.
+type takeFunc func(context.Context, pgx.Tx) ([]topicclient.Received, error)
+
+// callHandler runs a transaction in which the handler gets the messages that take returns, if there are any. An error
+// of the handler or of the commit is a handlerError. The sink's own statements never make it reject a message.
+func (s *Sink) callHandler(ctx context.Context, take takeFunc) error {
 	return s.withConnection(ctx, func(ctx context.Context, conn *pgx.Conn) error {
 		var given []topicclient.Received
 		err := pgx.BeginTxFunc(ctx, conn, s.txOptions(), func(tx pgx.Tx) error {

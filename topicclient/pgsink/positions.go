@@ -18,14 +18,16 @@ func (s *Sink) Follow(ctx context.Context) error {
 	return topicclient.Follow(ctx, s.opts.Reader)
 }
 
-// Rewind lets the stopped sink store messages again, after a seek back. It forgets their rejects. See [topicclient.Rewind].
+// Rewind lets the stopped sink store messages again, after a seek back. It forgets their rejects. See
+// [topicclient.Rewind].
 func (s *Sink) Rewind(ctx context.Context) error {
 	if err := topicclient.Rewind(ctx, s.opts.Reader); err != nil {
 		return err
 	}
-	_, err := s.opts.Pool.Exec(ctx, `DELETE FROM sqsgate_rejects r USING sqsgate_positions p
+	const deleteRejects = `DELETE FROM sqsgate_rejects r USING sqsgate_positions p
 		WHERE (r.topic, r.topic_id, r.consumer, r.partition) = (p.topic, p.topic_id, p.consumer, p.partition)
-		AND r.topic = $1 AND r.consumer = $2 AND r.message_offset >= p.next`, s.opts.Reader.Topic, s.opts.Reader.Consumer)
+		AND r.topic = $1 AND r.consumer = $2 AND r.message_offset >= p.next`
+	_, err := s.opts.Pool.Exec(ctx, deleteRejects, s.opts.Reader.Topic, s.opts.Reader.Consumer)
 	return err
 }
 
@@ -66,14 +68,16 @@ func (s *Sink) storePosition(ctx context.Context, from, to topicclient.Position)
 	return s.transact(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		_, err := movePosition(ctx, tx, from, to)
 		if err == nil && from.Next == 0 { // Imported rejects move to the topic with their position.
-			_, err = tx.Exec(ctx, "UPDATE sqsgate_rejects SET topic_id = $2 WHERE (topic, topic_id, consumer, partition) = ($1, '', $3, $4)",
-				to.Topic, to.TopicID, to.Consumer, to.Partition)
+			const moveRejects = `UPDATE sqsgate_rejects SET topic_id = $2
+				WHERE (topic, topic_id, consumer, partition) = ($1, '', $3, $4)`
+			_, err = tx.Exec(ctx, moveRejects, to.Topic, to.TopicID, to.Consumer, to.Partition)
 		}
 		return err
 	})
 }
 
-// movePosition returns the ID of the position's row. It inserts only a first position, because a restore may have removed others.
+// movePosition returns the ID of the position's row. It inserts only a first position, because a restore may have
+// removed others.
 func movePosition(ctx context.Context, tx pgx.Tx, from, to topicclient.Position) (id int64, err error) {
 	err = tx.QueryRow(ctx, `INSERT INTO sqsgate_positions AS p (topic, topic_id, consumer, partition, next, written_at)
 		SELECT $1, $2, $3, $4, $5, $6 WHERE $7::bigint = 0 OR EXISTS

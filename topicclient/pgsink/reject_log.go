@@ -15,7 +15,8 @@ const (
 	maxRejectLines    = 10
 )
 
-// rejectLog logs the rejects of one call of Run. It counts those beyond its limit, and logs their number when the interval ends.
+// rejectLog logs the rejects of one call of Run. It counts those beyond its limit, and logs their number when the
+// interval ends.
 type rejectLog struct {
 	log *slog.Logger
 
@@ -45,8 +46,9 @@ func (l *rejectLog) flush() {
 		return
 	}
 	if l.count > maxRejectLines {
+		further := slog.Int("messages", l.count-maxRejectLines)
 		l.log.LogAttrs(context.Background(), slog.LevelWarn,
-			"rejected further messages; they are in the table sqsgate_rejects", slog.Int("messages", l.count-maxRejectLines))
+			"rejected further messages; they are in the table sqsgate_rejects", further)
 	}
 	l.timer.Stop()
 	l.timer = nil

@@ -33,11 +33,11 @@ func insertReject(ctx context.Context, tx pgx.Tx, p topicclient.Position, m topi
 		attributes[name] = []byte(value)
 	}
 	// The conflict names its key, because the ID can conflict too, after its sequence was reset.
-	_, err := tx.Exec(ctx, `INSERT INTO sqsgate_rejects (topic, topic_id, consumer, partition, message_offset, written_at,
+	const insert = `INSERT INTO sqsgate_rejects (topic, topic_id, consumer, partition, message_offset, written_at,
 		group_id, deduplication_id, body, codec, attributes, attribute_types, error)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)
-		ON CONFLICT (topic, consumer, topic_id, partition, message_offset, written_at) DO NOTHING`,
-		withTypes(tx), p.Topic, p.TopicID, p.Consumer, m.Partition, m.Offset, m.WrittenAt,
+		ON CONFLICT (topic, consumer, topic_id, partition, message_offset, written_at) DO NOTHING`
+	_, err := tx.Exec(ctx, insert, withTypes(tx), p.Topic, p.TopicID, p.Consumer, m.Partition, m.Offset, m.WrittenAt,
 		m.GroupID, m.DeduplicationID, m.Body, m.Codec, attributes, m.AttributeTypes, textOf(cause))
 	return err
 }
@@ -47,9 +47,10 @@ func textOf(err error) string {
 	return strings.ReplaceAll(strings.ToValidUTF8(err.Error(), "?"), "\x00", "?")
 }
 
-// Retry gives the handler each rejected message again, in their order, and returns how many it has stored and how many are
-// still bad. Those are the ones that the sink would reject again. They stay in the table, with their new errors. Any other
-// error ends the call. The sink may be running. The handler gets these messages after the later ones of their groups.
+// Retry gives the handler each rejected message again, in their order, and returns how many it has stored and how many
+// are still bad. Those are the ones that the sink would reject again. They stay in the table, with their new errors.
+// Any other error ends the call. The sink may be running. The handler gets these messages after the later ones of their
+// groups.
 func (s *Sink) Retry(ctx context.Context) (stored, bad int, err error) {
 	rows, _ := s.opts.Pool.Query(ctx, "SELECT id FROM sqsgate_rejects WHERE topic = $1 AND consumer = $2 ORDER BY id",
 		s.opts.Reader.Topic, s.opts.Reader.Consumer)
@@ -82,9 +83,10 @@ func (s *Sink) Retry(ctx context.Context) (stored, bad int, err error) {
 func (s *Sink) takeReject(ctx context.Context, tx pgx.Tx, id int64) ([]topicclient.Received, error) {
 	m := topicclient.Received{Attributes: map[string]string{}}
 	var attributes map[string][]byte
-	err := tx.QueryRow(ctx, `DELETE FROM sqsgate_rejects WHERE id = $1
-		RETURNING partition, message_offset, written_at, group_id, deduplication_id, body, codec, attributes, attribute_types`, id).
-		Scan(&m.Partition, &m.Offset, &m.WrittenAt, &m.GroupID, &m.DeduplicationID, &m.Body, &m.Codec, &attributes, &m.AttributeTypes)
+	row := tx.QueryRow(ctx, `DELETE FROM sqsgate_rejects WHERE id = $1 RETURNING partition, message_offset, written_at,
+		group_id, deduplication_id, body, codec, attributes, attribute_types`, id)
+	err := row.Scan(&m.Partition, &m.Offset, &m.WrittenAt,
+		&m.GroupID, &m.DeduplicationID, &m.Body, &m.Codec, &attributes, &m.AttributeTypes)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, nil
 	}

@@ -12,7 +12,8 @@ import (
 	"sqsgate/topicclient"
 )
 
-// withTypes lets pgx encode UUIDs and JSON, also if the pool uses no prepared statements. PostgreSQL plans each call anew.
+// withTypes lets pgx encode UUIDs and JSON, also if the pool uses no prepared statements. PostgreSQL plans each call
+// anew.
 func withTypes(tx pgx.Tx) pgx.QueryExecMode {
 	if tx.Conn().Config().DescriptionCacheCapacity == 0 {
 		return pgx.QueryExecModeDescribeExec
@@ -46,7 +47,8 @@ func keysOf(p topicclient.Position, batch []topicclient.Received) (keys []key) {
 	return keys
 }
 
-// withoutRepeats removes the messages that a FIFO queue would drop, and records the others. positionID is that of p's row.
+// withoutRepeats removes the messages that a FIFO queue would drop, and records the others. positionID is that of p's
+// row.
 func withoutRepeats(
 	ctx context.Context, tx pgx.Tx, positionID int64, p topicclient.Position, batch []topicclient.Received,
 ) ([]topicclient.Received, error) {
@@ -123,7 +125,8 @@ func (s *Sink) prune(ctx context.Context) {
 		// Comparing the time again spares a key that a concurrent transaction has reused.
 		_, err := s.opts.Pool.Exec(ctx, `DELETE FROM sqsgate_deduplication WHERE (key, written_at) IN
 			(SELECT key, written_at FROM sqsgate_deduplication d WHERE NOT EXISTS (SELECT FROM sqsgate_positions p
-			WHERE p.id = d.position AND d.written_at > p.written_at - interval '6 minutes' AND p.updated_at > now() - interval '14 days'))`)
+			WHERE p.id = d.position AND d.written_at > p.written_at - interval '6 minutes'
+			AND p.updated_at > now() - interval '14 days'))`)
 		if err != nil && ctx.Err() == nil {
 			s.log.LogAttrs(ctx, slog.LevelWarn, "cannot delete old deduplication keys", slog.Any("error", err))
 		}

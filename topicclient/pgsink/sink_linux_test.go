@@ -65,7 +65,12 @@ func testSinksShareADatabase(t *testing.T, f *fixture) {
 	f.createTopic("/local/other.fifo", 1)
 	f.write(orders, 0, "a", "b")
 	f.write("/local/other.fifo", 0, "a", "c", "d")
-	sinks := []pgsink.Options{f.options(orders, "one"), f.options(orders, "one"), f.options(orders, "two"), f.options("/local/other.fifo", "one")}
+	sinks := []pgsink.Options{
+		f.options(orders, "one"),
+		f.options(orders, "one"),
+		f.options(orders, "two"),
+		f.options("/local/other.fifo", "one"),
+	}
 	for _, opts := range sinks { // They all create the tables at once.
 		f.start(opts)
 	}
@@ -82,14 +87,17 @@ func testTablesByHand(t *testing.T, f *fixture, superuser string) {
 	address, err := url.Parse(superuser)
 	testcheck.Must(t, err)
 	address.User = url.UserPassword(f.schema, "secret")
-	f.exec(fmt.Sprintf("CREATE USER %s PASSWORD 'secret'; GRANT USAGE ON SCHEMA %[1]s TO %[1]s; GRANT ALL ON events_id_seq TO %[1]s", f.schema))
+	f.exec(fmt.Sprintf("CREATE USER %s PASSWORD 'secret'", f.schema))
+	f.exec(fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %[1]s", f.schema))
+	f.exec("GRANT ALL ON events_id_seq TO " + f.schema)
 	opts := f.options(orders, "one")
 	opts.Pool = f.connect(address.String())
 	if err := f.sink(opts).Run(t.Context()); err == nil || !strings.Contains(err.Error(), "schema.sql") {
 		t.Fatalf("got %v, want the advice to apply the schema", err)
 	}
 
-	f.exec(pgsink.Schema + fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA %s TO %[1]s", f.schema))
+	f.exec(pgsink.Schema)
+	f.exec(fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA %s TO %[1]s", f.schema))
 	f.write(orders, 0, "a", "bad", "a", "b")
 	f.drain(opts)
 	f.wantStored("one", "a b")
@@ -131,7 +139,8 @@ func testOldKeys(t *testing.T, f *fixture) {
 	awaitKeys := func(count int) {
 		defer f.start(opts)()
 		testcheck.Eventually(t, patience, "the sink deletes old keys", func() (done bool) {
-			testcheck.Must(t, f.pool.QueryRow(t.Context(), "SELECT count(*) <= $1 FROM sqsgate_deduplication", count).Scan(&done))
+			row := f.pool.QueryRow(t.Context(), "SELECT count(*) <= $1 FROM sqsgate_deduplication", count)
+			testcheck.Must(t, row.Scan(&done))
 			return done
 		})
 	}
@@ -164,7 +173,8 @@ func testKeyReusedDuringDeletion(t *testing.T, f *fixture) {
 
 	awaitDeletions := func(condition string) {
 		testcheck.Eventually(t, patience, "the deletions have "+condition, func() (done bool) {
-			sql := "SELECT " + condition + " FROM pg_stat_activity WHERE state = 'active' AND query LIKE 'DELETE FROM sqsgate_deduplication%'"
+			const isDeleting = "state = 'active' AND query LIKE 'DELETE FROM sqsgate_deduplication%'"
+			sql := "SELECT " + condition + " FROM pg_stat_activity WHERE " + isDeleting
 			testcheck.Must(t, f.pool.QueryRow(t.Context(), sql).Scan(&done))
 			return done
 		})
@@ -217,17 +227,20 @@ func testRejects(t *testing.T, f *fixture) {
 	const custom = 10001
 	bad := topicclient.Message{
 		Body: []byte("bad one"), GroupID: "g", DeduplicationID: "id",
-		Attributes: map[string]string{"binary": "\x00\xff", "count": "1"}, AttributeTypes: map[string]string{"count": "Number"},
+		Attributes:     map[string]string{"binary": "\x00\xff", "count": "1"},
+		AttributeTypes: map[string]string{"count": "Number"},
 	}
 	w, err := topicclient.OpenWriter(t.Context(), topicclient.WriterOptions{Driver: f.db, Topic: orders})
 	testcheck.Must(t, err)
 	testcheck.Must(t, w.Write(t.Context(), bad))
 	testcheck.Must(t, w.Close(t.Context()))
 	f.write(orders, 0, "a", "unparsable", "deferred", "b")
+	header := []codec.Item{{Key: "header", Value: []byte("value")}}
 	testserver.Write(t, f.Conn, orders, 0, "",
-		codec.Record{Codec: custom, Data: []byte("encoded"), Metadata: []codec.Item{{Key: "header", Value: []byte("value")}}},
+		codec.Record{Codec: custom, Data: []byte("encoded"), Metadata: header},
 		codec.Record{Codec: codec.Zstd, Data: []byte("corrupt")})
-	f.exec("INSERT INTO events (sink, body) VALUES ('', 'deferred'); ALTER TABLE events ADD CONSTRAINT once UNIQUE (body) INITIALLY DEFERRED")
+	f.exec("INSERT INTO events (sink, body) VALUES ('', 'deferred')")
+	f.exec("ALTER TABLE events ADD CONSTRAINT once UNIQUE (body) INITIALLY DEFERRED")
 
 	opts := f.options(orders, "one")
 	insert := opts.Handler
@@ -241,7 +254,8 @@ func testRejects(t *testing.T, f *fixture) {
 	}
 	f.drain(opts)
 	f.wantStored("one", "a b")
-	f.want("SELECT convert_from(body, 'UTF8') FROM sqsgate_rejects ORDER BY id", "bad one unparsable deferred encoded corrupt")
+	const selectBodies = "SELECT convert_from(body, 'UTF8') FROM sqsgate_rejects ORDER BY id"
+	f.want(selectBodies, "bad one unparsable deferred encoded corrupt")
 	f.want("SELECT message_offset::text FROM sqsgate_rejects WHERE error LIKE '%violates%' ORDER BY id", "0 3")
 
 	retry := func(opts pgsink.Options, wantStored, wantBad int) {
@@ -255,7 +269,8 @@ func testRejects(t *testing.T, f *fixture) {
 
 	f.exec("ALTER TABLE events DROP CONSTRAINT good, DROP CONSTRAINT once")
 	var got []topicclient.Message
-	opts.Reader.Decoders = map[int32]codec.NewReader{custom: func(io.Reader) (io.Reader, error) { return strings.NewReader("decoded"), nil }}
+	decode := func(io.Reader) (io.Reader, error) { return strings.NewReader("decoded"), nil }
+	opts.Reader.Decoders = map[int32]codec.NewReader{custom: decode}
 	opts.Handler = func(ctx context.Context, tx pgx.Tx, batch []topicclient.Received) error {
 		got = append(got, batch[0].Message)
 		return insert(ctx, tx, batch)
@@ -387,8 +402,11 @@ func testFollowAndRewind(t *testing.T, f *fixture) {
 // An application moves its own positions and rejects into the sink's tables, with only the columns that it knows.
 func testImportedPosition(t *testing.T, f *fixture) {
 	f.write(orders, 0, "rejected", "stored", "a")
-	f.exec(pgsink.Schema + `INSERT INTO sqsgate_positions (topic, consumer, partition, next) VALUES ('/local/orders.fifo', 'one', 0, 2);
-		INSERT INTO sqsgate_rejects (topic, consumer, partition, message_offset, body, error) VALUES ('/local/orders.fifo', 'one', 0, 0, 'rejected', '')`)
+	f.exec(pgsink.Schema)
+	f.exec(`INSERT INTO sqsgate_positions (topic, consumer, partition, next)
+		VALUES ('/local/orders.fifo', 'one', 0, 2)`)
+	f.exec(`INSERT INTO sqsgate_rejects (topic, consumer, partition, message_offset, body, error)
+		VALUES ('/local/orders.fifo', 'one', 0, 0, 'rejected', '')`)
 	opts := f.options(orders, "one")
 	f.drain(opts)
 	f.seek(opts, 0, 2)
@@ -407,7 +425,8 @@ func TestSinkWaitsForPostgreSQL(t *testing.T) {
 	pg.Stop()
 	opts := f.options(orders, "one")
 	f.start(opts)
-	testcheck.Eventually(t, patience, "the sink logs its wait", func() bool { return f.log.Has("cannot reach PostgreSQL") })
+	isLogged := func() bool { return f.log.Has("cannot reach PostgreSQL") }
+	testcheck.Eventually(t, patience, "the sink logs its wait", isLogged)
 	pg.Start()
 	f.awaitCommits(opts)
 	f.pool.Reset()

@@ -13,8 +13,8 @@ import (
 	"sqsgate/internal/retry"
 )
 
-// Schema creates the tables of all sinks. A Sink applies it if one is missing from its search path. If its user may not do
-// that, apply the file schema.sql by hand, and grant SELECT, INSERT, UPDATE and DELETE.
+// Schema creates the tables of all sinks. A Sink applies it if one is missing from its search path. If its user may not
+// do that, apply the file schema.sql by hand, and grant SELECT, INSERT, UPDATE and DELETE.
 //
 //go:embed schema.sql
 var Schema string
@@ -26,7 +26,8 @@ func (s *Sink) awaitTables(ctx context.Context) error {
 		err := s.transact(ctx, createTables)
 		rejection, ok := errors.AsType[*pgconn.PgError](err)
 		if ok && (strings.HasPrefix(rejection.Code, "42") || rejection.Code == "3F000") { // no permission, or no schema
-			return fmt.Errorf("pgsink: creating the tables: %w; let another user apply topicclient/pgsink/schema.sql", err)
+			const advice = "let another user apply topicclient/pgsink/schema.sql"
+			return fmt.Errorf("pgsink: creating the tables: %w; %s", err, advice)
 		}
 		if err == nil || !loop.Failed(ctx, err, nil) {
 			return nil
@@ -34,7 +35,8 @@ func (s *Sink) awaitTables(ctx context.Context) error {
 	}
 }
 
-// createTables looks for the tables first, because IF NOT EXISTS needs the permission to create them, and can fail in a race.
+// createTables looks for the tables first, because IF NOT EXISTS needs the permission to create them, and can fail in a
+// race.
 func createTables(ctx context.Context, tx pgx.Tx) error {
 	var missing bool
 	err := tx.QueryRow(ctx, `SELECT bool_or(to_regclass('sqsgate_' || name) IS NULL)
