@@ -174,19 +174,23 @@ func testResetSequence(_ *testing.T, f *fixture) {
 	f.want("SELECT message_offset::text FROM sqsgate_rejects ORDER BY id", "0 1")
 }
 
+// insertNumbers stores the bodies in the table "numbers", and clears the batch as a handler may.
+func insertNumbers(ctx context.Context, tx pgx.Tx, batch []topicclient.Received) error {
+	defer clear(batch)
+	for _, m := range batch {
+		n, _ := strconv.ParseInt(string(m.Body), 10, 64) // All bodies are numbers.
+		if _, err := tx.Exec(ctx, "INSERT INTO numbers VALUES ($1)", n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func testWidenedColumn(t *testing.T, f *fixture) {
 	f.exec("CREATE TABLE numbers (n integer)")
 	opts := f.options(orders, "one")
 	opts.Reject = nil
-	opts.Handler = func(ctx context.Context, tx pgx.Tx, batch []topicclient.Received) error {
-		for _, m := range batch {
-			n, _ := strconv.ParseInt(string(m.Body), 10, 64) // All bodies are numbers.
-			if _, err := tx.Exec(ctx, "INSERT INTO numbers VALUES ($1)", n); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
+	opts.Handler = insertNumbers
 	bystander := f.hold(1)[0]
 	connection := bystander.Conn()
 	f.write(orders, 0, "1", "3000000000", "2")
@@ -203,6 +207,62 @@ func testWidenedColumn(t *testing.T, f *fixture) {
 	}
 	for _, conn := range idle {
 		conn.Release()
+	}
+}
+
+// The large number is a batch of its own, so no failing batch has replaced the connection before.
+func testWidenedColumnRejectsNothing(t *testing.T, f *fixture) {
+	f.exec("CREATE TABLE numbers (n integer)")
+	opts := f.options(orders, "one")
+	opts.Handler = insertNumbers
+	opts.Batch.MaxMessages = 1
+	f.hold(int(f.pool.Config().MaxConns) - 1) // The sink always gets the same connection.
+	f.write(orders, 0, "1")
+	f.drain(opts)
+
+	f.exec("ALTER TABLE numbers ALTER n TYPE bigint")
+	f.write(orders, 0, "3000000000", "2")
+	f.drain(opts)
+	f.want("SELECT n::text FROM numbers", "1 3000000000 2")
+	f.want("SELECT error FROM sqsgate_rejects", "")
+}
+
+func testRetryAfterWidenedColumn(t *testing.T, f *fixture) {
+	f.exec("CREATE TABLE numbers (n integer)")
+	opts := f.options(orders, "one")
+	opts.Handler = insertNumbers
+	f.hold(int(f.pool.Config().MaxConns) - 1) // The sink always gets the same connection.
+	f.write(orders, 0, "3000000000", "1")
+	f.drain(opts)
+
+	f.exec("ALTER TABLE numbers ALTER n TYPE bigint")
+	stored, bad, err := f.sink(opts).Retry(t.Context())
+	if stored != 1 || bad != 0 || err != nil {
+		t.Errorf("got %d stored and %d bad messages and the error %v, want one stored message", stored, bad, err)
+	}
+	f.want("SELECT n::text FROM numbers", "1 3000000000")
+}
+
+func testUnencodableValueCostsOneConnection(t *testing.T, f *fixture) {
+	f.exec("CREATE TABLE numbers (n integer)")
+	bodies := []string{"3000000000"}
+	for i := range 100 {
+		bodies = append(bodies, strconv.Itoa(i))
+	}
+	f.write(orders, 0, bodies...)
+	f.hold(int(f.pool.Config().MaxConns) - 1) // The sink has one connection at a time.
+
+	opts := f.options(orders, "one")
+	used := map[*pgx.Conn]bool{}
+	opts.Handler = func(ctx context.Context, tx pgx.Tx, batch []topicclient.Received) error {
+		used[tx.Conn()] = true
+		return insertNumbers(ctx, tx, batch)
+	}
+	f.drain(opts)
+	f.want("SELECT convert_from(body, 'UTF8') FROM sqsgate_rejects", "3000000000")
+	f.want("SELECT count(*)::text FROM numbers", "100")
+	if len(used) > 2 {
+		t.Errorf("the handler has got %d connections, want at most two", len(used))
 	}
 }
 

@@ -15,12 +15,28 @@ import (
 
 // handle stores a batch together with its partition's position.
 func (s *Sink) handle(ctx context.Context, r *topicclient.Reader, batch []topicclient.Received) error {
+	if len(batch) == 1 {
+		return s.handleOne(ctx, r, batch[0])
+	}
 	from, to := r.PositionChange(batch[len(batch)-1])
-	size := len(batch)
-	err := s.callHandler(ctx, func(ctx context.Context, tx pgx.Tx) ([]topicclient.Received, error) {
+	take := func(ctx context.Context, tx pgx.Tx) ([]topicclient.Received, error) {
 		return pass(ctx, tx, from, to, batch)
+	}
+	return s.withConnection(ctx, func(ctx context.Context, conn *pgx.Conn) error {
+		return s.callHandler(ctx, conn, take)
 	})
-	if size > 1 || !waits(err) {
+}
+
+// handleOne stores a batch of a single message. Its failure decides whether the message waits or is rejected.
+func (s *Sink) handleOne(ctx context.Context, r *topicclient.Reader, m topicclient.Received) error {
+	from, to := r.PositionChange(m)
+	take := func(ctx context.Context, tx pgx.Tx) ([]topicclient.Received, error) {
+		return pass(ctx, tx, from, to, []topicclient.Received{m})
+	}
+	err := s.withCurrentTypes(ctx, func(ctx context.Context, conn *pgx.Conn) error {
+		return s.callHandler(ctx, conn, take)
+	})
+	if !waits(err) {
 		return err
 	}
 
@@ -47,22 +63,20 @@ type takeFunc func(context.Context, pgx.Tx) ([]topicclient.Received, error)
 
 // callHandler runs a transaction in which the handler gets the messages that take returns, if there are any. An error
 // of the handler or of the commit is a handlerError. The sink's own statements never make it reject a message.
-func (s *Sink) callHandler(ctx context.Context, take takeFunc) error {
-	return s.withConnection(ctx, func(ctx context.Context, conn *pgx.Conn) error {
-		var given []topicclient.Received
-		err := pgx.BeginTxFunc(ctx, conn, s.txOptions(), func(tx pgx.Tx) error {
-			batch, err := take(ctx, tx)
-			if err != nil || len(batch) == 0 {
-				return err
-			}
-			given = batch
-			return s.opts.Handler(ctx, tx, batch)
-		})
-		if err != nil && given != nil {
-			return s.judge(err, given)
+func (s *Sink) callHandler(ctx context.Context, conn *pgx.Conn, take takeFunc) error {
+	var given []topicclient.Received
+	err := pgx.BeginTxFunc(ctx, conn, s.txOptions(), func(tx pgx.Tx) error {
+		batch, err := take(ctx, tx)
+		if err != nil || len(batch) == 0 {
+			return err
 		}
-		return err
+		given = batch
+		return s.opts.Handler(ctx, tx, batch)
 	})
+	if err != nil && given != nil {
+		return s.judge(err, given)
+	}
+	return err
 }
 
 // skipStatement returns the SQL with which an operator moves a position beyond one message. It changes nothing once the

@@ -61,10 +61,13 @@ func (s *Sink) Retry(ctx context.Context) (stored, bad int, err error) {
 
 	for _, id := range ids {
 		var found bool
-		err := s.callHandler(ctx, func(ctx context.Context, tx pgx.Tx) ([]topicclient.Received, error) {
+		take := func(ctx context.Context, tx pgx.Tx) ([]topicclient.Received, error) {
 			batch, err := s.takeReject(ctx, tx, id)
 			found = len(batch) > 0
 			return batch, err
+		}
+		err := s.withCurrentTypes(ctx, func(ctx context.Context, conn *pgx.Conn) error {
+			return s.callHandler(ctx, conn, take)
 		})
 		if errors.Is(err, topicclient.ErrBadMessage) || errors.Is(err, topicclient.ErrUndecodable) {
 			bad++

@@ -50,6 +50,9 @@ func TestSink(t *testing.T) {
 		"no bodies in the log":        testNoBodiesInTheLog,
 		"reset sequence":              testResetSequence,
 		"widened column":              testWidenedColumn,
+		"widened column with Reject":  testWidenedColumnRejectsNothing,
+		"widened column and Retry":    testRetryAfterWidenedColumn,
+		"unencodable value":           testUnencodableValueCostsOneConnection,
 		"read-only connections":       testReadOnlyConnections,
 		"drop":                        testDrop,
 	} {
