@@ -15,9 +15,9 @@ import (
 // such a partition, and the number fits an application's column of 32 bits, whether that is signed or not.
 const markPartition = math.MaxInt32
 
-// maxConcurrentChecks is how many partitions the first start checks at once. No partition is read until all are
-// checked.
-const maxConcurrentChecks = 16
+// maxConcurrentFirsts is how many first positions a Reader finds or stores at once. No partition is read until all are
+// stored.
+const maxConcurrentFirsts = 16
 
 // beginning is what the assignments of a Reader share to store the first positions once.
 type beginning struct {
@@ -65,24 +65,31 @@ func (r *Reader) storeFirstPositions(ctx context.Context, d *topicapi.Descriptio
 		return err
 	}
 
-	mark := firstPosition{missing: missingMark, next: 1, writtenAt: time.Now().Truncate(time.Millisecond)}
-	for _, first := range append(firsts, mark) {
-		stored, err := r.storeUnlessPresent(ctx, first)
-		if err != nil {
+	stores, storing := errgroup.WithContext(ctx)
+	stores.SetLimit(maxConcurrentFirsts)
+	for _, first := range firsts {
+		stores.Go(func() error {
+			stored, err := r.storeUnlessPresent(storing, first)
+			if stored && first.mayHaveLost {
+				r.warnOfExpiry(d.Partition(first.missing.Partition), 0)
+			}
 			return err
-		}
-		if stored && first.mayHaveLost {
-			r.warnOfExpiry(d.Partition(first.missing.Partition), 0)
-		}
+		})
 	}
-	return nil
+	if err := stores.Wait(); err != nil {
+		return err
+	}
+
+	mark := firstPosition{missing: missingMark, next: 1, writtenAt: time.Now().Truncate(time.Millisecond)}
+	_, err = r.storeUnlessPresent(ctx, mark)
+	return err
 }
 
 // findFirstPositions returns the first positions that are above 0.
 func (r *Reader) findFirstPositions(ctx context.Context, d *topicapi.Description) ([]firstPosition, error) {
 	firsts := make([]firstPosition, len(d.Partitions))
 	checks, ctx := errgroup.WithContext(ctx)
-	checks.SetLimit(maxConcurrentChecks)
+	checks.SetLimit(maxConcurrentFirsts)
 	for i := range d.Partitions {
 		checks.Go(func() (err error) {
 			firsts[i], err = r.findFirstPosition(ctx, &d.Partitions[i], d.ReadFrom)

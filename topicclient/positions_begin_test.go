@@ -3,6 +3,7 @@ package topicclient_test
 import (
 	"context"
 	"maps"
+	"math"
 	"regexp"
 	"sync"
 	"testing"
@@ -251,6 +252,34 @@ func TestFirstStartChecksPartitionsConcurrently(t *testing.T) {
 		ctx := e.within(partitions * time.Second)
 		testcheck.Must(t, r.Consume(ctx, topicclient.ConsumeOptions{Handler: l.handler(r)}))
 		l.wantEachOnce(t, partitions)
+	})
+}
+
+// No partition starts until all have a position, which each needs after StartAt.
+func TestFirstStartStoresPositionsConcurrently(t *testing.T) {
+	t.Parallel()
+	const partitions = 32
+	runEvents(t, topicd.Options{}, partitions, func(t *testing.T, e events) {
+		e.fill(partitions, 1, 1)
+		testcheck.Elapse(time.Minute)
+		l := newLedger(nil)
+		opts := l.options()
+		opts.Consumer = "later"
+		opts.AddConsumer = true
+		opts.StartAt = time.Now()
+		opts.Positions.Store = func(ctx context.Context, from, to topicclient.Position) error {
+			testcheck.Sleep(time.Second)
+			if to.Partition == math.MaxInt32 && len(l.next()) != partitions {
+				t.Errorf("the mark is stored when only these positions are: %v", l.next())
+			}
+			return l.store(ctx, from, to)
+		}
+		e.write(0, "a")
+
+		r := e.open(opts)
+		ctx := e.within(partitions / 2 * time.Second)
+		testcheck.Must(t, r.Consume(ctx, topicclient.ConsumeOptions{Handler: l.handler(r)}))
+		l.wantBodies(t, "a")
 	})
 }
 
