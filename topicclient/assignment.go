@@ -47,8 +47,11 @@ type assignment struct {
 	// waitWarnings limits the warnings about those failures. It has a mutex of its own.
 	waitWarnings rate.Sometimes
 
-	// batchLimit limits the messages of a claim. It halves after a failure, doubles after a success, and is 0 for no limit.
+	// batchLimit limits the messages of a claim, and is 0 for no limit. It halves after a failure, and doubles after a
+	// success that leaves no suspects.
 	batchLimit int
+	// suspects is the number of unfinished messages of the last batch that has failed.
+	suspects int
 	// badOffset is that of the failing message for which the partition waits, if blocked is set.
 	badOffset int64
 	blocked   bool
@@ -119,14 +122,22 @@ func (a *assignment) finish(count int) {
 	a.failures = 0
 	a.blocked = false
 
-	a.batchLimit *= 2
+	a.suspects = max(0, a.suspects-count)
+	if a.suspects > 0 {
+		a.batchLimit = a.suspects // If one of them is bad, a larger batch would only have to be halved again.
+	} else {
+		a.batchLimit *= 2
+	}
 	if a.batchLimit > len(a.queue) {
 		a.batchLimit = 0
 	}
 }
 
 // halve makes the next batch the first half of the one that has failed, which had count messages.
-func (a *assignment) halve(count int) { a.batchLimit = max(1, count/2) }
+func (a *assignment) halve(count int) {
+	a.suspects = count
+	a.batchLimit = max(1, count/2)
+}
 
 // pause delays the next attempt.
 func (a *assignment) pause() {

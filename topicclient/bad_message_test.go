@@ -159,7 +159,7 @@ func TestRepeatedErrorCommitsTheMessagesBeforeItsCause(t *testing.T) {
 	}
 }
 
-func TestBatchesHalveAfterAFailureAndDoubleAfterASuccess(t *testing.T) {
+func TestBatchesHalveAfterAFailureAndDoubleOnceBothHalvesSucceed(t *testing.T) {
 	t.Parallel()
 	runEvents(t, topicd.Options{}, 1, func(t *testing.T, e events) {
 		var failures atomic.Int64
@@ -180,8 +180,8 @@ func TestBatchesHalveAfterAFailureAndDoubleAfterASuccess(t *testing.T) {
 			want     []int
 		}{
 			{6, []int{8, 4, 2, 1, 1, 1, 1, 2, 4, 8, 8, 1}},
-			{1, []int{8, 4, 8, 8, 4}},
-			{2, []int{8, 4, 2, 4, 8, 8, 2}},
+			{1, []int{8, 4, 4, 8, 8}},
+			{2, []int{8, 4, 2, 2, 4, 8, 8}},
 		} {
 			failures.Store(c.failures)
 			e.fill(1, 24, 1)

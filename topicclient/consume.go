@@ -23,9 +23,10 @@ type ConsumeOptions struct {
 	// Handler gets a batch of one partition. It is required. If it returns nil, the batch is committed. It may keep and
 	// rearrange the batch, but a retry can have the same bodies, so it must not change those. A panic is not recovered.
 	//
-	// After any error, it gets the first half of the batch at once. Each success doubles the size again. If a single message
-	// fails, its partition waits, and Handler gets it again after a pause that grows from 0.1 to 30 seconds. The log and
-	// [Reader.Stats] name that message. The errors are logged, so they should not contain bodies.
+	// After any error, it gets the first half of the batch at once, and then the second. Once both have succeeded, each
+	// success doubles the size again. If a single message fails, its partition waits, and Handler gets it again after a
+	// pause that grows from 0.1 to 30 seconds. The log and [Reader.Stats] name that message. The errors are logged, so
+	// they should not contain bodies.
 	//
 	// Its context ends 30 seconds after that of Consume, or when the Reader has lost the partition. A handover of the
 	// partition waits for the call, so give the handler's own calls a deadline.
