@@ -42,6 +42,7 @@ func TestBilling(t *testing.T) {
 			t.Parallel()
 			b := newBilling(t, program, topicFlags)
 			b.expectInvalidLinesRejected()
+			b.expectLateFlagRejected()
 			b.surviveFaults(outage)
 			b.restoreDatabase()
 			b.restoreServer()
@@ -89,6 +90,16 @@ func (b *billing) surviveFaults(outage time.Duration) {
 	b.awaitStored("the failover", 0)
 	b.finishCharges()
 	b.finishLedgers()
+}
+
+// expectLateFlagRejected checks that a flag after the command is not ignored, which would drop the wrong ledger.
+func (b *billing) expectLateFlagRejected() {
+	drop := b.command("drop", "ledger")
+	drop.Args = append(drop.Args, "-ledger", "other")
+	out, err := drop.CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "flags must precede the command") {
+		b.t.Errorf("got %v and %q, want an error for the flag", err, out)
+	}
 }
 
 // expectInvalidLinesRejected checks that the producer passes blank lines, and stops at an event without a number.

@@ -37,6 +37,10 @@ func main() {
 	flag.StringVar(&l.name, "ledger", "ledger", "name of the ledger's table and consumer")
 	flag.BoolVar(&l.rejects, "reject", false, "let the ledger set bad events aside, instead of waiting for their repair")
 	flag.Parse()
+	if flag.NArg() > 1 {
+		fmt.Fprintln(os.Stderr, "billing: flags must precede the command, as in: billing -reject ledger")
+		os.Exit(2)
+	}
 
 	if err := run(flag.Arg(0), *topicAPI, l); err != nil {
 		fmt.Fprintln(os.Stderr, "billing:", err)
