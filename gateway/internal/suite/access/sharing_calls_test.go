@@ -411,7 +411,7 @@ func (w *sharingRun) subscribe(a *actor) {
 	if !res.ok {
 		return
 	}
-	w.permitDeliveries(a, q)
+	w.requireMayAddTarget(a, q)
 	w.subscriptions = append(w.subscriptions, subscribed{arn: res.arn, topic: topic})
 	r := route{kind: "subscription", from: topic.path, to: q.path, target: q.name}
 	w.addRoute(topic.name+" to "+q.name, r, a, w.mayRead(a, topic), w.mayAskDelivery(a, q.name))
@@ -434,7 +434,7 @@ func (w *sharingRun) divert(a *actor, sub subscribed) {
 	if !res.ok {
 		return
 	}
-	w.permitDeliveries(a, q)
+	w.requireMayAddTarget(a, q)
 	r := route{kind: "subscription's redrive policy", from: sub.topic.path, to: q.path, target: q.name}
 	w.addRoute(sub.topic.name+" dead letters of "+sub.arn, r, a, w.mayDivert(a, sub.topic), w.mayAskDelivery(a, q.name))
 	w.publishTo(w.keys[0], sub.topic)

@@ -37,7 +37,8 @@ const (
 //   - no message reaches a key that may not read it, directly or over a route that the key has set up;
 //   - no key writes into a queue that it may not send to, directly or over such a route;
 //   - that also holds for a queue that is created after the route, and no route ends on its own YDB topic;
-//   - with AutoCreateConsumer, a queue appears only through a call of a key that may create it;
+//   - with AutoCreateConsumer, a queue appears only through a call of a key that may create it, and never through
+//     an SNS delivery;
 //   - only an administrator of a shared YDB topic changes its policies and its settings;
 //   - no permitted send or receive is denied.
 //
@@ -77,8 +78,6 @@ type sharingRun struct {
 	history []string
 	// addsConsumers is the catalog's AutoCreateConsumer.
 	addsConsumers bool
-	// deliveredTo names the queues that a permitted subscription may add by a delivery.
-	deliveredTo []string
 	// succeeded means that a call of this step has succeeded.
 	succeeded bool
 	// planned calls replace the random ones, and use only the YDB topic at the path focus.
@@ -267,15 +266,10 @@ func (w *sharingRun) observe() {
 	}
 }
 
-// unexplainedQueues tells the oracle of the queues that permitted subscriptions have added, and returns the other ones
-// that it lacks. It asks for each queue once, because a delivery can add it at any moment.
+// unexplainedQueues returns the queues that the catalog has and the oracle lacks.
 func (w *sharingRun) unexplainedQueues() (names []string) {
 	for _, name := range sharingQueues {
-		switch {
-		case w.queues[name] != nil, !w.stack.Catalog.Has(name):
-		case slices.Contains(w.deliveredTo, name):
-			w.queues[name] = w.queue(name)
-		default:
+		if w.queues[name] == nil && w.stack.Catalog.Has(name) {
 			names = append(names, name)
 		}
 	}
@@ -293,11 +287,12 @@ func (w *sharingRun) explainQueues(a *actor) {
 	}
 }
 
-// permitDeliveries requires that a subscriber may create its queue if that is missing, because a delivery would do so.
-func (w *sharingRun) permitDeliveries(a *actor, q *resource) {
+// requireMayAddTarget requires that a subscriber may create its queue if that is missing, because the call would have
+// added the queue to an existing YDB topic.
+func (w *sharingRun) requireMayAddTarget(a *actor, q *resource) {
 	if w.addsConsumers {
-		w.require(w.queues[q.name] != nil || w.mayJoin(a, q), "a subscription by %s may add the queue %s", a.name, q.name)
-		w.deliveredTo = append(w.deliveredTo, q.name)
+		permitted := w.queues[q.name] != nil || w.mayJoin(a, q)
+		w.require(permitted, "a subscription by %s may add the queue %s", a.name, q.name)
 	}
 }
 
