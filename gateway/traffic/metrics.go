@@ -43,7 +43,9 @@ func NewCollector(table *Table, maxQueues int, filter *regexp.Regexp) *Collector
 		func(n *Counts) int64 { return n.SentBytes })
 	add("sqsgate_queue_received_messages_total", "Messages that receives have returned, including redeliveries.",
 		func(n *Counts) int64 { return n.Received })
-	add("sqsgate_queue_redelivered_messages_total", "Received messages that the queue had delivered before. See docs/troubleshooting.md#messages-arrive-twice.",
+	add("sqsgate_queue_redelivered_messages_total",
+		"Received messages that the queue had delivered before, unless a client has undone each earlier receive, "+
+			"as an uncounted pause does. See docs/troubleshooting.md#messages-arrive-twice.",
 		func(n *Counts) int64 { return n.Redelivered })
 	add("sqsgate_queue_empty_receives_total", "Receives that have returned no message.",
 		func(n *Counts) int64 { return n.EmptyReceives })

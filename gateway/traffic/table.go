@@ -17,7 +17,7 @@ type Key struct {
 // Counts is the traffic of a request, or the sum of several.
 type Counts struct {
 	Sent, SentBytes int64
-	// Received includes Redelivered, which counts the messages that the queue had delivered before.
+	// Received includes Redelivered, which counts the messages whose receive count was above 1.
 	Received, Redelivered int64
 	EmptyReceives         int64
 	Deleted               int64

@@ -177,8 +177,9 @@ func printList[T any](to io.Writer, asJSON bool, list []T, printEntry func(*byte
 const noBlockedGroups = `No blocked groups were found.
 A failing message is not listed while it waits for its next receive. To find it, follow docs/runbooks.md#a-poison-message.`
 
-const poisonAdvice = `  Possible poison message: it is received again and again, so its handler probably fails or outlasts the visibility timeout.
-  To set it aside, stop the workers, release the group, and redrive the message to a dead-letter queue. Follow docs/runbooks.md#a-poison-message.
+const poisonAdvice = `  Possible poison message: it is received or paused again and again, so its handler probably fails or outlasts the visibility timeout.
+  If the messages of other groups are paused too, first check whether a service that the handler needs is down.
+  To set the message aside, stop the workers, release the group, and redrive the message to a dead-letter queue. Follow docs/runbooks.md#a-poison-message.
 `
 
 // printGroup prints what one partition knows of a group. After a split, a group can be in several partitions.
