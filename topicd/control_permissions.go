@@ -69,7 +69,8 @@ func (u restrictedUser) has(permission Permission, path string) bool {
 	if e == nil || e.id > u.lastForeignID {
 		return true
 	}
-	return slices.ContainsFunc(u.grants, func(g Grant) bool { return g.Permission == permission && below(path, g.Path) })
+	applies := func(g Grant) bool { return g.Permission == permission && below(path, g.Path) }
+	return slices.ContainsFunc(u.grants, applies)
 }
 
 // require denies a call unless the user has the permission on the path.

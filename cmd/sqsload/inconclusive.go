@@ -28,8 +28,8 @@ func (c *scaleCommand) inconclusive(runs []*report.Run, d *demand, smallest *rep
 		return fmt.Sprintf("The test concludes nothing, because it was aborted: %s.", cause)
 	}
 	if d.mayLag {
-		return fmt.Sprintf("The test concludes nothing, because the deletes were too slow for the busiest group while %s. %s",
-			d.workers.slowed, remedy)
+		cause := "the deletes were too slow for the busiest group while " + d.workers.slowed
+		return fmt.Sprintf("The test concludes nothing, because %s. %s", cause, remedy)
 	}
 
 	// A count above the recommended one does not affect the answer.
@@ -39,8 +39,8 @@ func (c *scaleCommand) inconclusive(runs []*report.Run, d *demand, smallest *rep
 	if i < 0 {
 		return ""
 	}
-	return fmt.Sprintf("The test concludes nothing, because it lacked CPU time: a partition count of %d fell short while %s. %s",
-		runs[i].Partitions, runs[i].Starvation(), remedy)
+	symptom := fmt.Sprintf("a partition count of %d fell short while %s", runs[i].Partitions, runs[i].Starvation())
+	return fmt.Sprintf("The test concludes nothing, because it lacked CPU time: %s. %s", symptom, remedy)
 }
 
 // abortCause returns why a command did not finish its runs, or "" if it did.
@@ -60,7 +60,8 @@ func abortCause(runs []*report.Run) string {
 func (c *scaleCommand) comparisonWarning(runs []*report.Run) string {
 	for _, r := range runs {
 		if cause := r.Starvation(); cause != "" && c.bounds().none {
-			return fmt.Sprintf("Warning: the CPU may have limited a partition count of %d, because %s.", r.Partitions, cause)
+			const warning = "Warning: the CPU may have limited a partition count of %d, because %s."
+			return fmt.Sprintf(warning, r.Partitions, cause)
 		}
 	}
 	return ""

@@ -85,9 +85,10 @@ func (d *demand) judgeGroup() {
 		d.mayLag = true
 		return
 	}
-	d.lagging = fmt.Sprintf("The busiest group falls behind, and more partitions cannot help. It has one receiver at a time, "+
-		"and the time to process and delete allows about %s of its %s messages/s.",
-		formatRate(w.groupRate(w.batch)), formatRate(d.group.Messages))
+	possible := formatRate(w.groupRate(w.batch))
+	needed := formatRate(d.group.Messages)
+	d.lagging = "The busiest group falls behind, and more partitions cannot help. It has one receiver at a time, " +
+		fmt.Sprintf("and the time to process and delete allows about %s of its %s messages/s.", possible, needed)
 }
 
 // workerAdvice returns paragraphs on the workers that the load needs, some of which may be empty.
@@ -136,8 +137,8 @@ func (d *demand) groupPace() string {
 	case share > workerShare:
 		verdict = "barely keeps up, so its messages will wait"
 	}
-	return fmt.Sprintf("The busiest group %s: it gets %.0f%% of the %s messages/s that its one worker at a time can finish.",
-		verdict, 100*share, formatRate(maxRate))
+	const text = "The busiest group %s: it gets %.0f%% of the %s messages/s that its one worker at a time can finish."
+	return fmt.Sprintf(text, verdict, 100*share, formatRate(maxRate))
 }
 
 // singleDeletes returns sentences on the rate at which a worker can drain one group if it confirms each message's delete

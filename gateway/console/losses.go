@@ -31,12 +31,16 @@ func (p *page) Losses(action string) []string {
 // callIfConfirmed runs PurgeQueue or DeleteQueue, unless the action would now harm something that its dialog did not show.
 func (c *Console) callIfConfirmed(r *http.Request, form input, action string) error {
 	now := new(page)
-	if err := c.ofQueue(func(context.Context, *http.Request, *page) error { return nil })(r.Context(), r, now); err != nil {
+	loadQueue := c.ofQueue(func(context.Context, *http.Request, *page) error { return nil })
+	if err := loadQueue(r.Context(), r, now); err != nil {
 		return err
 	}
+
 	shown := form.Values[fieldLosses]
-	if shown != nil && slices.ContainsFunc(now.Losses(action), func(loss string) bool { return !slices.Contains(shown, loss) }) {
-		return invalid("Nothing was deleted, because the queue or its topic has changed since this dialog was opened. Read it again before you confirm.")
+	isNew := func(loss string) bool { return !slices.Contains(shown, loss) }
+	if shown != nil && slices.ContainsFunc(now.Losses(action), isNew) {
+		return invalid("Nothing was deleted, because the queue or its topic has changed " +
+			"since this dialog was opened. Read it again before you confirm.")
 	}
 	return c.call(r, form.confirmed("queue", queueName(r)), action, map[string]any{})
 }

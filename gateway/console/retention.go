@@ -29,9 +29,11 @@ func (c *Console) confirmRetention(r *http.Request, form input, q *admin.Queue, 
 		if state == operator.StateDeleted {
 			query.Until = max(limit, 1)
 		}
-		lost := c.countMessages(ctx, queue, query, "The queue could not be searched in time. Older messages", func(_ *admin.MessageList, m *operator.Message) bool {
+		isLost := func(_ *admin.MessageList, m *operator.Message) bool {
 			return m.Arrived <= limit || (state == "" && !q.FIFO && m.Sent <= limit) // See docs/guarantees.md#expiry.
-		})
+		}
+		const uncounted = "The queue could not be searched in time. Older messages"
+		lost := c.countMessages(ctx, queue, query, uncounted, isLost)
 		if lost != "" {
 			form.ask(box.Field, box, fmt.Sprintf(consequence, lost, formatAge(period.Seconds())))
 		}
@@ -63,12 +65,16 @@ func (c *Console) confirmRetention(r *http.Request, form input, q *admin.Queue, 
 		form.reject(field, "The topic's retention cannot be checked: %v.", err)
 	} else if now := periodOf(q.Attributes, api.AttrTopicRetention); period < now {
 		box = consent{Name: "erase", Field: field, Label: "Erase the older messages", Value: set[field]}
-		form.ask(field, box, fmt.Sprintf("This shortens the topic's retention from %s to %s.", formatAge(now.Seconds()), formatAge(period.Seconds())))
+		before := formatAge(now.Seconds())
+		after := formatAge(period.Seconds())
+		form.ask(field, box, fmt.Sprintf("This shortens the topic's retention from %s to %s.", before, after))
 		ask(q.Name, operator.StateDeleted, period, unreplayable)
 		path, _ := api.SplitName(q.Name)
 		for _, other := range c.opts.Catalog.SNS().Sharing(path) {
 			if other.Name != q.Name && c.opts.Catalog.Has(other.Name) {
-				ask(other.Name, operator.StateDeleted, period, "The queue "+strings.ReplaceAll(other.Name, "%", "%%")+" has the same topic. "+unreplayable)
+				escaped := strings.ReplaceAll(other.Name, "%", "%%")
+				consequence := "The queue " + escaped + " has the same topic. " + unreplayable
+				ask(other.Name, operator.StateDeleted, period, consequence)
 			}
 		}
 	}
@@ -81,13 +87,16 @@ func periodOf(attributes map[string]string, name string) time.Duration {
 // explainRetention adds to the notice of a save why the topic does not have the YdbTopicRetentionSeconds of q.
 func (c *Console) explainRetention(ctx context.Context, p *page, q *catalog.Queue) {
 	const field = api.AttrTopicRetention
-	if p.Done != cautionRetention || p.Queue.Attributes[field] == q.Attributes[field] {
+	actual := p.Queue.Attributes[field]
+	asked := q.Attributes[field]
+	if p.Done != cautionRetention || actual == asked {
 		return
 	}
-	period, reason, _ := c.opts.Catalog.TopicRetentionAfter(ctx, q, map[string]string{field: q.Attributes[field]}) // 0 after an error
+	set := map[string]string{field: asked}
+	period, reason, _ := c.opts.Catalog.TopicRetentionAfter(ctx, q, set) // 0 after an error
 	if period != periodOf(p.Queue.Attributes, field) {
 		reason = "the gateway could not shorten it. Its log has the cause"
 	}
 	p.Caution = true
-	p.Notice += fmt.Sprintf(" But %s is %s, and not %s, because %s.", field, p.Queue.Attributes[field], q.Attributes[field], reason)
+	p.Notice += fmt.Sprintf(" But %s is %s, and not %s, because %s.", field, actual, asked, reason)
 }

@@ -82,10 +82,14 @@ func (p *Partition) FirstUncommitted() int64 { return max(p.Committed, p.Start) 
 // transaction. It then returns now, which is the server's time.
 func (p *Partition) NewestWrite(now time.Time) time.Time {
 	age := now.Sub(p.LastWrite)
-	inSum := func(bytes int64, window time.Duration) bool { return bytes > 0 && age > 2*window } // A sum covers up to two windows.
-	hasLater := inSum(p.BytesLastMinute, time.Minute) || inSum(p.BytesLastHour, time.Hour) || inSum(p.BytesLastDay, 24*time.Hour) ||
-		(p.CommittedLag > 0 && age > p.CommittedLag+time.Minute) // The minute allows for the age of the description.
-	if p.LastWrite.IsZero() || hasLater {
+	// A sum covers up to two windows.
+	inSum := func(bytes int64, window time.Duration) bool { return bytes > 0 && age > 2*window }
+	sumsShowLater := inSum(p.BytesLastMinute, time.Minute) ||
+		inSum(p.BytesLastHour, time.Hour) ||
+		inSum(p.BytesLastDay, 24*time.Hour)
+	// The minute allows for the age of the description.
+	lagShowsLater := p.CommittedLag > 0 && age > p.CommittedLag+time.Minute
+	if p.LastWrite.IsZero() || sumsShowLater || lagShowsLater {
 		return now
 	}
 	return p.LastWrite

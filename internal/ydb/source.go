@@ -123,7 +123,9 @@ func (open Source) FirstSince(ctx context.Context, from int64, t time.Time, upto
 
 // requestSince returns the request for the messages in [from, upto) that were written at or after t. ok is false if there
 // can be none.
-func (open Source) requestSince(ctx context.Context, from int64, t time.Time, upto int64) (_ ReadRequest, ok bool, _ error) {
+func (open Source) requestSince(
+	ctx context.Context, from int64, t time.Time, upto int64,
+) (_ ReadRequest, ok bool, _ error) {
 	if from >= upto {
 		return ReadRequest{}, false, nil
 	}

@@ -34,5 +34,7 @@ func (r *Run) SlowDeletes() string {
 	if r.Operations == nil || !waited(median, r.Operations.FastestDeleteMS) {
 		return ""
 	}
-	return fmt.Sprintf("the server took %.0f ms for the median delete, but only %.1f ms for the fastest", median, r.Operations.FastestDeleteMS)
+	fastest := r.Operations.FastestDeleteMS
+	return fmt.Sprintf("the server took %.0f ms for the median delete, but only %.1f ms for the fastest",
+		median, fastest)
 }
