@@ -43,7 +43,8 @@ func (c *check) surelyUndone(d *simDelivery, at moment) bool {
 	return slices.ContainsFunc(d.changes, func(change *simChange) bool {
 		others := *d
 		others.changes = slices.DeleteFunc(slices.Clone(d.changes), func(o *simChange) bool { return o == change })
-		return change.undo && change.verdict == done && change.over(at) && change.to.at.Before(others.leased(change.to, 0))
+		isUndone := change.undo && change.verdict == done && change.over(at)
+		return isUndone && change.to.at.Before(others.leased(change.to, 0))
 	})
 }
 
@@ -54,7 +55,8 @@ func (d *simDelivery) mayHavePaused() bool {
 // mayHavePausedLate reports whether a message may have paused in a queue whose retention was short enough to end in the run.
 func (h *history) mayHavePausedLate(m *simMessage) bool {
 	isShort := func(r simRetention) bool { return r.queue == m.queue && r.d < time.Hour }
-	return latePause.covers(slices.ContainsFunc(m.deliveries, (*simDelivery).mayHavePaused) && slices.ContainsFunc(h.retained, isShort))
+	mayHavePaused := slices.ContainsFunc(m.deliveries, (*simDelivery).mayHavePaused)
+	return latePause.covers(mayHavePaused && slices.ContainsFunc(h.retained, isShort))
 }
 
 // pauses checks that no delivery reports more pauses than the clients have asked for, and counts the hits.

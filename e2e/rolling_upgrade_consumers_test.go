@@ -66,7 +66,8 @@ func TestRollingUpgradeAcrossACatalogSnapshot(t *testing.T) {
 		tagging.Go(func() {
 			for n := range recordsPerSnapshot / writers {
 				tags := map[string]string{fmt.Sprint("writer-", writer): fmt.Sprint(n)}
-				_, err := feed.client.TagQueue(t.Context(), &sqs.TagQueueInput{QueueUrl: new("feed"), Tags: tags}, atGateway(d.member(0)))
+				request := &sqs.TagQueueInput{QueueUrl: new("feed"), Tags: tags}
+				_, err := feed.client.TagQueue(t.Context(), request, atGateway(d.member(0)))
 				if err != nil {
 					t.Error(err)
 					return
@@ -110,7 +111,8 @@ func (f *upgradedFeed) check(d *Deployment) {
 	}
 	for _, consumer := range f.others {
 		wantEqual(t, "whether OpenReader refuses "+consumer, f.isRefused(consumer), false)
-		wantEqual(t, "the offset of "+consumer, describePartitions(t.Context(), t, f.db, "feed", consumer)[0].Committed, 1)
+		partitions := describePartitions(t.Context(), t, f.db, "feed", consumer)
+		wantEqual(t, "the offset of "+consumer, partitions[0].Committed, 1)
 	}
 }
 
@@ -148,7 +150,9 @@ func (f *upgradedFeed) add(c topictypes.Consumer, round int) (consumer string, q
 }
 
 // callAt makes a request at one gateway, and repeats it while the gateways change.
-func callAt[In, Out any](t *testing.T, gateway *proc, action func(context.Context, In, ...func(*sqs.Options)) (Out, error), in In) Out {
+func callAt[In, Out any](
+	t *testing.T, gateway *proc, action func(context.Context, In, ...func(*sqs.Options)) (Out, error), in In,
+) Out {
 	t.Helper()
 	request := func(ctx context.Context, in In) (Out, error) { return action(ctx, in, atGateway(gateway)) }
 	return succeed(whileUnavailable(t.Context(), request, in))(t)
@@ -172,8 +176,10 @@ func (f *upgradedFeed) leaveStates(at *proc, round int) {
 
 	consumer, queue = f.add(topictypes.Consumer{Name: "used"}, round)
 	callAt(t, at, f.client.CreateQueue, &sqs.CreateQueueInput{QueueName: queue})
-	held := callAt(t, at, f.client.ReceiveMessage, &sqs.ReceiveMessageInput{QueueUrl: queue, WaitTimeSeconds: 20, VisibilityTimeout: 600})
-	f.queues[consumer] = slices.DeleteFunc([]string{"1", "2"}, func(body string) bool { return body == *held.Messages[0].Body })
+	receive := &sqs.ReceiveMessageInput{QueueUrl: queue, WaitTimeSeconds: 20, VisibilityTimeout: 600}
+	held := callAt(t, at, f.client.ReceiveMessage, receive)
+	isHeld := func(body string) bool { return body == *held.Messages[0].Body }
+	f.queues[consumer] = slices.DeleteFunc([]string{"1", "2"}, isHeld)
 }
 
 // claim has a replaced gateway make queues of consumers with a start time, which a gateway of the release then serves.
@@ -198,7 +204,8 @@ func (f *upgradedFeed) claim(replaced, old *proc, round int) {
 // isRefused reports whether OpenReader refuses a consumer as a queue's. The reader commits nothing.
 func (f *upgradedFeed) isRefused(consumer string) bool {
 	f.t.Helper()
-	reader, err := topicclient.OpenReader(f.t.Context(), topicclient.ReaderOptions{Driver: f.db, Topic: "feed", Consumer: consumer})
+	options := topicclient.ReaderOptions{Driver: f.db, Topic: "feed", Consumer: consumer}
+	reader, err := topicclient.OpenReader(f.t.Context(), options)
 	if strings.Contains(fmt.Sprint(err), "a queue's own consumer") {
 		return true
 	}

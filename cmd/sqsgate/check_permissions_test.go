@@ -37,18 +37,20 @@ func grantsOn(path string, permissions ...topicd.Permission) (grants []topicd.Gr
 // firstRuns have the permissions of the manual, on the nearest directories that exist.
 func firstRuns() map[string]firstRun {
 	forTopics := []topicd.Permission{
-		topicd.CreateDirectory, topicd.CreateQueue, topicd.AlterSchema, topicd.RemoveSchema, topicd.SelectRow, topicd.UpdateRow,
+		topicd.CreateDirectory, topicd.CreateQueue, topicd.AlterSchema, topicd.RemoveSchema,
+		topicd.SelectRow, topicd.UpdateRow,
 	}
 	forState := append(slices.Clone(forTopics), topicd.CreateTable)
 	database := grantsOn("/local", topicd.Connect, topicd.DescribeSchema)
 	queues := grantsOn("/local/queues", forTopics...)
 	inRoots := slices.Concat(database, queues, grantsOn("/local/sqsgate", forState...))
 	inDatabase := slices.Concat(database, grantsOn("/local", forState...))
+	alsoInQueues := slices.Concat(inDatabase, queues)
 
 	return map[string]firstRun{
 		"default roots":      {grants: inDatabase},
 		"missing roots":      {queueRoot: "team/queues", grants: inDatabase},
-		"missing state root": {queueRoot: "queues", directories: []string{"queues"}, grants: slices.Concat(inDatabase, queues)},
+		"missing state root": {queueRoot: "queues", directories: []string{"queues"}, grants: alsoInQueues},
 		"existing roots":     {queueRoot: "queues", directories: []string{"queues", "sqsgate"}, grants: inRoots},
 		"second user":        {queueRoot: "queues", served: true, grants: inRoots},
 	}
@@ -153,8 +155,10 @@ func (r firstRun) wantPrediction(t *testing.T, missing ...topicd.Grant) (passed 
 			}
 
 			isNamed := func(g topicd.Grant) bool {
-				// A cluster rejects the connection itself for Connect, but this connection is in process.
-				return g.Permission == topicd.Connect || strings.Contains(checkErr.Error(), string(g.Permission)+" on "+g.Path)
+				if g.Permission == topicd.Connect {
+					return true // A cluster rejects the connection itself, but this connection is in process.
+				}
+				return strings.Contains(checkErr.Error(), string(g.Permission)+" on "+g.Path)
 			}
 			if !passed && !slices.ContainsFunc(missing, isNamed) {
 				t.Errorf("the error names no missing permission: %v", checkErr)
@@ -216,8 +220,11 @@ func TestCheckNamesEachMissingPermission(t *testing.T) {
 		"creations": {
 			run: "existing roots",
 			missing: slices.Concat(
-				grantsOn("/local/queues", topicd.CreateQueue), grantsOn("/local/sqsgate", topicd.CreateQueue, topicd.CreateTable)),
-			want: "permission ydb.granular.create_queue on /local/sqsgate, and ydb.granular.create_table on /local/sqsgate, " +
+				grantsOn("/local/queues", topicd.CreateQueue),
+				grantsOn("/local/sqsgate", topicd.CreateQueue, topicd.CreateTable),
+			),
+			want: "permission ydb.granular.create_queue on /local/sqsgate, " +
+				"and ydb.granular.create_table on /local/sqsgate, " +
 				"and ydb.granular.create_queue on /local/queues (",
 		},
 		"the parent of a missing root": {
@@ -230,21 +237,28 @@ func TestCheckNamesEachMissingPermission(t *testing.T) {
 			missing: grantsOn("/local/sqsgate", topicd.UpdateRow, topicd.CreateQueue),
 			want: "permission ydb.granular.update_row on /local/sqsgate/catalog, " +
 				"and ydb.granular.select_row or ydb.granular.update_row on /local/sqsgate/members, " +
-				"and ydb.granular.create_queue on /local/sqsgate, and ydb.granular.create_queue on /local/sqsgate/journal (",
+				"and ydb.granular.create_queue on /local/sqsgate, " +
+				"and ydb.granular.create_queue on /local/sqsgate/journal (",
 		},
 		"listings": {
-			run:      "default roots",
-			missing:  grantsOn("/local", topicd.DescribeSchema),
-			warnings: []string{"ydb.granular.describe_schema on /local, so it cannot find the topics and the state that are stored there"},
+			run:     "default roots",
+			missing: grantsOn("/local", topicd.DescribeSchema),
+			warnings: []string{
+				"ydb.granular.describe_schema on /local, " +
+					"so it cannot find the topics and the state that are stored there",
+			},
 		},
 		"dispensable": {
 			run: "second user",
 			missing: slices.Concat(
-				grantsOn("/local/queues", topicd.SelectRow, topicd.UpdateRow), grantsOn("/local/sqsgate", topicd.CreateDirectory)),
+				grantsOn("/local/queues", topicd.SelectRow, topicd.UpdateRow),
+				grantsOn("/local/sqsgate", topicd.CreateDirectory),
+			),
 			warnings: []string{
 				"ydb.granular.select_row on /local/queues/old, so it cannot serve the queue old",
 				"ydb.granular.update_row on /local/queues/old, so it cannot serve the queue old",
-				"ydb.granular.create_directory on /local/sqsgate, so it cannot delete a queue while the database is full",
+				"ydb.granular.create_directory on /local/sqsgate, " +
+					"so it cannot delete a queue while the database is full",
 			},
 		},
 	} {

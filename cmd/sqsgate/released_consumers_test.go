@@ -43,8 +43,15 @@ func releasedConsumers(release, topic string) map[string]releasedConsumer {
 
 	if release == "0.23" { // It has continued the data of 0.22, whose leases had ended.
 		maps.Copy(consumers, map[string]releasedConsumer{
-			"found": queue, "taken": queue, "found-used": consumers["used"], "used": queue, "late-used": consumers["late-tagged"],
-			"found-undone": {}, "found-replaced": {}, "replaced": {}, "lost": {missing: true},
+			"found":          queue,
+			"taken":          queue,
+			"found-used":     consumers["used"],
+			"used":           queue,
+			"late-used":      consumers["late-tagged"],
+			"found-undone":   {},
+			"found-replaced": {},
+			"replaced":       {},
+			"lost":           {missing: true},
 		})
 	}
 	return consumers
@@ -57,9 +64,11 @@ func TestReleasedConsumers(t *testing.T) {
 		t.Run(release, func(t *testing.T) {
 			dir, data := unpackRelease(t, "consumers-"+release)
 			declared := filepath.Join(t.TempDir(), "queues.yaml")
-			testcheck.Must(t, os.WriteFile(declared, []byte("queues: [{name: ours@declared}, {name: theirs@declared}]"), 0o600))
+			const declarations = "queues: [{name: ours@declared}, {name: theirs@declared}]"
+			testcheck.Must(t, os.WriteFile(declared, []byte(declarations), 0o600))
 			start := func(t *testing.T, flags ...string) *embeddedGateway {
-				g := startInBubble(t, (*gatewayProcess).connect, append(flags, "--data-dir", dir, "--topic-listen", "127.0.0.1:0")...)
+				flags = append(flags, "--data-dir", dir, "--topic-listen", "127.0.0.1:0")
+				g := startInBubble(t, (*gatewayProcess).connect, flags...)
 				testcheck.Must(t, g.process.declare(t.Context()))
 				testcheck.Elapse(time.Second)
 				return g
@@ -92,7 +101,8 @@ func (g *embeddedGateway) checkConsumers(release string) {
 			listed := g.process.catalog.Has(queue)
 			marked := ydb.IsQueueConsumer(g.consumer(topic, name))
 			if listed != want.listed || marked != want.marked {
-				g.t.Errorf("%s is listed: %t, and marked: %t; want %t and %t", queue, listed, marked, want.listed, want.marked)
+				g.t.Errorf("%s is listed: %t, and marked: %t; want %t and %t",
+					queue, listed, marked, want.listed, want.marked)
 			}
 			if want.marked || want.missing {
 				continue
@@ -101,7 +111,8 @@ func (g *embeddedGateway) checkConsumers(release string) {
 			d := g.offsets(topic, name)
 			hasStartTime := !d.ReadFrom.IsZero()
 			if committed := d.Partitions[0].Committed; committed != 1 || hasStartTime != (name == "late-named") {
-				g.t.Errorf("%s has the offset %d and the start time %v, want them unchanged", queue, committed, d.ReadFrom)
+				g.t.Errorf("%s has the offset %d and the start time %v, want them unchanged",
+					queue, committed, d.ReadFrom)
 			}
 		}
 	}

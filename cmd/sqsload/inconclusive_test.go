@@ -98,7 +98,8 @@ func TestInterruptBetweenRunsConcludesNothing(t *testing.T) {
 		defer cancel()
 		c := &scaleCommand{Target: 50, P99: time.Second, Partitions: []int{1, 2}}
 		c.Quiet = true
-		o := load.Options{Endpoint: limitedEndpoint("RequestThrottled"), Scenario: load.SendBatch, FIFO: true, Rate: 5, Duration: time.Second}
+		endpoint := limitedEndpoint("RequestThrottled")
+		o := load.Options{Endpoint: endpoint, Scenario: load.SendBatch, FIFO: true, Rate: 5, Duration: time.Second}
 
 		runs, err := c.measureCounts(ctx, &cli.Streams{Live: io.Discard}, o)
 		if err == nil || len(runs) != 1 || runs[0].Cut != "" {
@@ -133,7 +134,10 @@ func TestOtherCommandsNameALackOfCPU(t *testing.T) {
 
 func TestStarvedProbeNeedsThrottledSends(t *testing.T) {
 	throttle := func(r *report.Run) { r.Errors = map[string]int64{"send: RequestThrottled": 1} }
-	if !limitedByCPU(changed(1, fillCores)) || limitedByCPU(changed(1, fillCores, throttle)) || limitedByCPU(changed(1)) {
+	starved := changed(1, fillCores)
+	throttled := changed(1, fillCores, throttle)
+	idle := changed(1)
+	if !limitedByCPU(starved) || limitedByCPU(throttled) || limitedByCPU(idle) {
 		t.Error("want only the starved probe without throttled sends to be limited by the CPU")
 	}
 }

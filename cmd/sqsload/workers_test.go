@@ -64,7 +64,8 @@ func TestAdviceJudgesTheBusiestGroupByTheWorkPerMessage(t *testing.T) {
 		batches, recommended bool
 	}{
 		10 * time.Millisecond: {"group keeps up: it gets 50% of the 96.2 messages/s", false, true},
-		18 * time.Millisecond: {"group barely keeps up, so its messages will wait: it gets 89% of the 54.3", true, true},
+		18 * time.Millisecond: {"group barely keeps up, so its messages will wait: it gets 89% of the 54.3",
+			true, true},
 		time.Minute:           {"allows about 0.0167 of its 48.5 messages/s", false, false},
 		21 * time.Millisecond: {"allows about 46.7 of its 48.5 messages/s", false, false},
 	} {
@@ -72,7 +73,8 @@ func TestAdviceJudgesTheBusiestGroupByTheWorkPerMessage(t *testing.T) {
 		batches := strings.Contains(text, "must delete in batches")
 		counted := strings.Contains(text, "The load needs at least")
 		recommended := s.Commands != ""
-		if !strings.Contains(text, tc.want) || batches != tc.batches || recommended != tc.recommended || counted != recommended {
+		hasVerdict := strings.Contains(text, tc.want)
+		if !hasVerdict || batches != tc.batches || recommended != tc.recommended || counted != recommended {
 			t.Errorf("%s of work, want %+v:\n%s", work, tc, text)
 		}
 	}
@@ -100,8 +102,10 @@ func TestAdviceCountsStoredBytes(t *testing.T) {
 	r := working(8, 0)
 	r.Stored = &payload.Stored{Mean: 1024}
 	r.BusiestGroup = groups.NewBusiest(0.1, 3000, 100) // as earlier releases stored it
-	if _, text := advise(t, r); !strings.Contains(text, "300 messages/s and 300 KiB/s") || strings.Contains(text, "storage") {
-		t.Errorf("without a retention:\n%s", text)
+	_, withoutRetention := advise(t, r)
+	hasRates := strings.Contains(withoutRetention, "300 messages/s and 300 KiB/s")
+	if !hasRates || strings.Contains(withoutRetention, "storage") {
+		t.Errorf("without a retention:\n%s", withoutRetention)
 	}
 
 	r.Retention = 3600

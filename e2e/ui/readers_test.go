@@ -27,13 +27,17 @@ func (s *server) startReader(program string) (kill func()) {
 func TestReaderFromRunningToStopped(t *testing.T) {
 	t.Parallel()
 	reader := filepath.Join(t.TempDir(), "reader")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-C", "../../examples", "-o", reader, "./reader").CombinedOutput(); err != nil {
+	build := exec.CommandContext(t.Context(), "go", "build", "-C", "../../examples", "-o", reader, "./reader")
+	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("cannot build the reader: %v\n%s", err, out)
 	}
 
 	for name, startServer := range map[string]func(*testing.T) *server{
 		"default": func(t *testing.T) *server { return serveAlone(t, testedBinary(), storage(t)...) },
-		"cloud":   func(t *testing.T) *server { return servePair(t, "two", append(storage(t), "--topicd-profile=cloud")) },
+		"cloud": func(t *testing.T) *server {
+			flags := append(storage(t), "--topicd-profile=cloud")
+			return servePair(t, "two", flags)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -71,7 +75,8 @@ func TestReaderFromRunningToStopped(t *testing.T) {
 			b.inspect("reader-inherited-" + name)
 
 			s.startReader(reader)
-			b.await(textOf(row+":is(th, .badge, .number)") + ` === "ledger 0 connected" && !document.querySelector(".stuck")`)
+			isConnected := textOf(row+":is(th, .badge, .number)") + ` === "ledger 0 connected"`
+			b.await(isConnected + ` && !document.querySelector(".stuck")`)
 		})
 	}
 }
@@ -94,7 +99,8 @@ func TestDialogsLoadTheirFactsWhenTheyOpen(t *testing.T) {
 
 	s.send("failed", "first", "second", "third")
 	s.receive("failed", 600)
-	look("redrive", "This tries to move the 2 messages waiting in failed. To move only some, search for them first. It does not move the 1 message in flight.")
+	look("redrive", "This tries to move the 2 messages waiting in failed. To move only some, search for them first. "+
+		"It does not move the 1 message in flight.")
 	b.inspect("redrive-facts")
 	b.click("#redrive [data-close]")
 

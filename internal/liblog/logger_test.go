@@ -31,7 +31,8 @@ func TestWarningsGoToThePresentDefault(t *testing.T) {
 	for _, level := range []slog.Level{slog.LevelDebug, slog.LevelInfo, slog.LevelWarn, slog.LevelError} {
 		logger.LogAttrs(t.Context(), level, "failed", slog.Int("messages", 2))
 	}
-	want := "level=WARN msg=failed topic=orders batch.messages=2\nlevel=ERROR msg=failed topic=orders batch.messages=2\n"
+	want := "level=WARN msg=failed topic=orders batch.messages=2\n" +
+		"level=ERROR msg=failed topic=orders batch.messages=2\n"
 	if out.String() != want || earlier.Len() > 0 {
 		t.Errorf("the default logger got\n%swant\n%sand its predecessor got %q", out, want, earlier)
 	}

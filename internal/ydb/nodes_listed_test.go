@@ -98,7 +98,8 @@ func TestNoListedNodeCanBeReached(t *testing.T) {
 			}
 			whileConnecting(t, threeNodes(), prepare, func(t *testing.T, c *virtualCluster) {
 				err := c.conn.AwaitReady(t.Context(), 20*time.Second)
-				wantRemedy(t, c, err, "cannot be reached (3 of 3), such as 127.0.0.1:2001, 127.0.0.1:2002, 127.0.0.1:2003: ")
+				const want = "cannot be reached (3 of 3), such as 127.0.0.1:2001, 127.0.0.1:2002, 127.0.0.1:2003: "
+				wantRemedy(t, c, err, want)
 			})
 
 			single := threeNodes()
@@ -124,7 +125,8 @@ func TestOneListedNodeIsEnough(t *testing.T) {
 					_, err := c.conn.Topics().DropTopic(t.Context(), &Ydb_Topic.DropTopicRequest{Path: "q"})
 					testcheck.Must(t, err)
 				}
-				wantRemedy(t, c, c.conn.UnreachedNodes(), "cannot be reached (2 of 3), such as 127.0.0.1:2001, 127.0.0.1:2003: ")
+				const want = "cannot be reached (2 of 3), such as 127.0.0.1:2001, 127.0.0.1:2003: "
+				wantRemedy(t, c, c.conn.UnreachedNodes(), want)
 			})
 		})
 	}

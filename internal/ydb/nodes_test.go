@@ -109,7 +109,9 @@ func inLayout(t *testing.T, l layout, test func(t *testing.T, c *virtualCluster)
 }
 
 // whileConnecting calls prepare before the connection is dialed, and does not wait for the connection.
-func whileConnecting(t *testing.T, l layout, prepare func(*virtualCluster), test func(t *testing.T, c *virtualCluster)) {
+func whileConnecting(
+	t *testing.T, l layout, prepare func(*virtualCluster), test func(t *testing.T, c *virtualCluster),
+) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		c := &virtualCluster{t: t, nodeAt: l.nodeAt}

@@ -86,7 +86,8 @@ func TestCreate(t *testing.T) {
 			}
 			weaker := strings.Contains(c.last, "false")
 			if warns := strings.Contains(log.String(), "level=WARN"); warns != weaker {
-				t.Errorf("warns: %t, want %t, because only a weaker retention needs attention: %s", warns, weaker, log.String())
+				t.Errorf("warns: %t, want %t, because only a weaker retention needs attention: %s",
+					warns, weaker, log.String())
 			}
 
 			// The next create starts with the accepted settings and logs nothing more.

@@ -15,7 +15,8 @@ import (
 // `make test` skips a marked test, and the other targets select it by a pattern. No target would run a test that those
 // patterns miss.
 func TestMakefileFindsEveryMarkedTest(t *testing.T) {
-	definitions := regexp.MustCompile(`(?m)^(?:SLOW|LONG)_CALL := \^(.*)$`).FindAllStringSubmatch(readRootFile(t, "Makefile"), -1)
+	definition := regexp.MustCompile(`(?m)^(?:SLOW|LONG)_CALL := \^(.*)$`)
+	definitions := definition.FindAllStringSubmatch(readRootFile(t, "Makefile"), -1)
 	if len(definitions) != 2 {
 		t.Fatalf("the Makefile has the definitions %q, want SLOW_CALL and LONG_CALL", definitions)
 	}
@@ -37,8 +38,8 @@ func TestMakefileFindsEveryMarkedTest(t *testing.T) {
 
 			selectable := strings.HasPrefix(function, "Test") || found.MatchString(function+"(")
 			if !selectable || !found.MatchString(line) {
-				t.Errorf("%s: the Makefile misses %s in %s; begin a line of the test with that call, or add the helper to SLOW_CALL",
-					f.path, strings.TrimSpace(line), function)
+				const remedy = "begin a line of the test with that call, or add the helper to SLOW_CALL"
+				t.Errorf("%s: the Makefile misses %s in %s; %s", f.path, strings.TrimSpace(line), function, remedy)
 			}
 		}
 	}

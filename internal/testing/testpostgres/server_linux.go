@@ -45,8 +45,10 @@ func New(t testing.TB) *Server {
 	s := newServer(t, filepath.Dir(found[len(found)-1]), password)
 	passwordFile := filepath.Join(s.dir, "password")
 	testcheck.Must(t, os.WriteFile(passwordFile, []byte(password), 0o600))
-	testcheck.Must(t, os.Chmod(passwordFile, 0o644)) // for the server's user, whatever the umask; the directory is private
-	initdb := s.command("initdb", "--pgdata=data", "--username=tester", "--pwfile=password", "--auth=password", "--locale=C", "--encoding=UTF8", "--no-sync")
+	// The server's user must be able to read the file, whatever the umask. The directory is private.
+	testcheck.Must(t, os.Chmod(passwordFile, 0o644))
+	initdb := s.command("initdb", "--pgdata=data", "--locale=C", "--encoding=UTF8", "--no-sync",
+		"--username=tester", "--pwfile=password", "--auth=password")
 	if out, err := initdb.CombinedOutput(); err != nil {
 		t.Fatalf("initdb: %v\n%s", err, out)
 	}
@@ -111,7 +113,8 @@ func (s *Server) createDirectory() {
 
 // command prepares a program that needs the data directory. It ends with the tests, even if they time out.
 func (s *Server) command(name string, args ...string) *exec.Cmd {
-	cmd := exec.Command(filepath.Join(s.programs, name), args...) //nolint:noctx // A cleanup stops it, after the test's context has ended.
+	program := filepath.Join(s.programs, name)
+	cmd := exec.Command(program, args...) //nolint:noctx // A cleanup stops it, after the test's context has ended.
 	cmd.Dir = s.dir
 	cmd.Env = []string{"LC_ALL=C"}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -124,11 +127,13 @@ func (s *Server) command(name string, args ...string) *exec.Cmd {
 // Start waits until the server answers. The machine does not crash, so the server needs no fsync.
 func (s *Server) Start() {
 	s.t.Helper()
-	cmd := s.command("postgres", "-D", "data", "-h", s.host, "-p", s.port, "-F", "--unix-socket-directories=", "--log-min-error-statement=panic")
+	cmd := s.command("postgres", "-D", "data", "-F", "--log-min-error-statement=panic",
+		"-h", s.host, "-p", s.port, "--unix-socket-directories=")
 	cmd.Stderr = &s.log
 	testcheck.Must(s.t, cmd.Start())
 	s.process = cmd
-	testcheck.EventuallySucceeds(s.t, time.Minute, "PostgreSQL's start", func() error { return s.psql("SELECT 1").Run() })
+	query := func() error { return s.psql("SELECT 1").Run() }
+	testcheck.EventuallySucceeds(s.t, time.Minute, "PostgreSQL's start", query)
 }
 
 // Stop ends the server as a crash does: a client may not learn whether its transaction was committed.

@@ -50,11 +50,23 @@ func (w *writer) fillConsumers(ctx context.Context, db *ydb.Driver, topic string
 		w.call("SendMessage", topic, object{"MessageBody": strconv.Itoa(n)}, nil)
 	}
 
-	readerMark := map[string]string{"_version": strconv.FormatInt(start.Unix(), 10)} // as topicclient of release 0.22 wrote it
+	// This is the mark as topicclient of release 0.22 wrote it.
+	readerMark := map[string]string{"_version": strconv.FormatInt(start.Unix(), 10)}
 	for _, c := range []topictypes.Consumer{
-		{Name: "named"}, {Name: "created"}, {Name: "used"}, {Name: "tagged"}, {Name: "configured"}, {Name: "dead"}, {Name: "subscribed"}, {Name: "declared"},
-		{Name: "ordered.fifo"}, {Name: "reader", Attributes: readerMark}, {Name: "tagged-reader", Attributes: readerMark},
-		{Name: "late-named", ReadFrom: start}, {Name: "late-tagged", ReadFrom: start}, {Name: "late-used", ReadFrom: start},
+		{Name: "named"},
+		{Name: "created"},
+		{Name: "used"},
+		{Name: "tagged"},
+		{Name: "configured"},
+		{Name: "dead"},
+		{Name: "subscribed"},
+		{Name: "declared"},
+		{Name: "ordered.fifo"},
+		{Name: "reader", Attributes: readerMark},
+		{Name: "tagged-reader", Attributes: readerMark},
+		{Name: "late-named", ReadFrom: start},
+		{Name: "late-tagged", ReadFrom: start},
+		{Name: "late-used", ReadFrom: start},
 	} {
 		must(db.Topic().Alter(ctx, topic, topicoptions.AlterWithAddConsumers(c)))
 		must(db.Topic().CommitOffset(ctx, topic, 0, c.Name, 1))
@@ -65,7 +77,8 @@ func (w *writer) fillConsumers(ctx context.Context, db *ydb.Driver, topic string
 	w.create(at+"added", object{}) // Release 0.20 has not marked its own consumers.
 	w.create(at+"created", object{})
 	w.call("SetQueueAttributes", at+"configured", object{"Attributes": object{"VisibilityTimeout": "45"}}, nil)
-	w.create(topic+"-source", object{"RedrivePolicy": `{"deadLetterTargetArn":"` + queueARN + at + `dead","maxReceiveCount":2}`})
+	redrivePolicy := `{"deadLetterTargetArn":"` + queueARN + at + `dead","maxReceiveCount":2}`
+	w.create(topic+"-source", object{"RedrivePolicy": redrivePolicy})
 	news := element("TopicArn", w.sns("CreateTopic", "Name", topic+"-news"))
 	w.sns("Subscribe", "TopicArn", news, "Protocol", "sqs", "Endpoint", queueARN+at+"subscribed")
 	for _, name := range []string{"tagged", "tagged-reader", "late-tagged"} {
@@ -119,7 +132,8 @@ func (w *writer) fillLaterConsumers(ctx context.Context, db *ydb.Driver, topic s
 	for _, name := range []string{"lost", "replaced", "taken"} {
 		w.create(at+name, object{})
 	}
-	must(db.Topic().Alter(ctx, topic, topicoptions.AlterWithDropConsumers("lost", "replaced", "taken", "found-replaced")))
+	drop := topicoptions.AlterWithDropConsumers("lost", "replaced", "taken", "found-replaced")
+	must(db.Topic().Alter(ctx, topic, drop))
 	for _, name := range []string{"replaced", "taken", "found-replaced"} {
 		add(topictypes.Consumer{Name: name, Attributes: map[string]string{"_version": "1397838674"}}) // a reader's mark
 	}

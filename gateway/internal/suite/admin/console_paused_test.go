@@ -22,10 +22,12 @@ func TestConsoleShowsAPausedMessage(t *testing.T) {
 		for range 2 {
 			testcheck.Elapse(2 * time.Minute)
 			handle := "uncounted:" + teststack.Text(s.Receive(queue, nil)[0]["ReceiptHandle"])
-			s.Call("ChangeMessageVisibility", object{"QueueUrl": queue, "ReceiptHandle": handle, "VisibilityTimeout": 60})
+			pause := object{"QueueUrl": queue, "ReceiptHandle": handle, "VisibilityTimeout": 60}
+			s.Call("ChangeMessageVisibility", pause)
 		}
 		end := time.UnixMilli(s.PeekMessages("q.fifo/messages").Messages[0].VisibleAt).UTC().Format(time.DateTime)
-		v.WantPage(http.StatusOK, list, "paused invoice group g paused 2× visible in ", "g invoice paused visible in ", "0 paused 2×")
+		v.WantPage(http.StatusOK, list,
+			"paused invoice group g paused 2× visible in ", "g invoice paused visible in ", "0 paused 2×")
 		v.WantPage(http.StatusOK, detail, "Receive count 0 Pause count 2", "Paused until in ", "("+end+")")
 
 		testcheck.Elapse(2 * time.Minute)

@@ -14,7 +14,8 @@ import (
 func TestRedriveDialogPredictsTheTasksOutcome(t *testing.T) {
 	t.Parallel()
 	for _, suffix := range []string{"", ".fifo"} {
-		teststack.RunWithTasks(t, teststack.Options{Log: new(testcheck.Log)}, new(testcheck.Log), func(t *testing.T, s *teststack.Stack) {
+		opts := teststack.Options{Log: new(testcheck.Log)}
+		teststack.RunWithTasks(t, opts, new(testcheck.Log), func(t *testing.T, s *teststack.Stack) {
 			jobs, dead := s.CreateWithDeadLetters(suffix, 1)
 			s.SendGrouped(dead, "held")
 			s.Receive(dead, object{"VisibilityTimeout": 3600})
@@ -29,7 +30,8 @@ func TestRedriveDialogPredictsTheTasksOutcome(t *testing.T) {
 
 			s.SendGrouped(dead, "sourceless")
 			s.FailAll(jobs)
-			v.WantPage(http.StatusOK, warnings, "1 message will stay in this queue", "moves what it can, and then fails")
+			v.WantPage(http.StatusOK, warnings,
+				"1 message will stay in this queue", "moves what it can, and then fails")
 			s.StartMove(dead, "", 0)
 			s.WantMove(dead, "FAILED 2/3", teststack.SleepSecond)
 			s.WantVisible(jobs, 2)

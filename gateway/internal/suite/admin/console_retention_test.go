@@ -119,11 +119,14 @@ func TestSaveReportsTheRetentionInEffect(t *testing.T) {
 		}
 
 		// Nothing is lost, so there is no question.
-		v.WantPage(http.StatusOK, save("5", ""), "saved. But YdbTopicRetentionSeconds is 86400, and not 5, because the consumer ledger has no availability period")
+		const notice = "saved. But YdbTopicRetentionSeconds is 86400, and not 5, " +
+			"because the consumer ledger has no availability period"
+		v.WantPage(http.StatusOK, save("5", ""), notice)
 
 		dropConsumer(s, "ledger")
-		if got := problemsOf(v, "/ui/queues/q", "do=attributes&"+topicPeriod+"=5"); !strings.HasSuffix(got, "This shortens the topic's retention from 1 d to 2 h.") {
-			t.Errorf("the question is %q", got)
+		question := problemsOf(v, "/ui/queues/q", "do=attributes&"+topicPeriod+"=5")
+		if !strings.HasSuffix(question, "This shortens the topic's retention from 1 d to 2 h.") {
+			t.Errorf("the question is %q", question)
 		}
 		v.WantPage(http.StatusOK, save("5", "5"), "is 7200, and not 5, because queue q@billing asks for that.")
 		wantNo(t, v.WantPage(http.StatusOK, save("9000", ""), "The attributes were saved."), "But Ydb")

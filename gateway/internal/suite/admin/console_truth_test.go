@@ -54,13 +54,15 @@ func TestConfirmationFailsIfMoreWouldBeLost(t *testing.T) {
 		s.Call("DeleteQueue", object{"QueueUrl": "q"})
 		s.Send(s.CreateQueue("q", nil), "m")
 	}
+	addSource := func(s *teststack.Stack) { s.CreateQueue("jobs", teststack.RedriveTo("q")) }
+	subscribe := func(s *teststack.Stack) { s.SubscribeRaw(s.CreateSNSTopic("events", nil), "q") }
 	for name, c := range map[string]struct {
 		dialog    string
 		meanwhile func(*teststack.Stack)
 	}{
 		"the last reader is dropped":  {"delete", func(s *teststack.Stack) { dropConsumer(s, "ledger") }},
-		"it is a dead-letter queue":   {"delete", func(s *teststack.Stack) { s.CreateQueue("jobs", teststack.RedriveTo("q")) }},
-		"it is subscribed":            {"delete", func(s *teststack.Stack) { s.SubscribeRaw(s.CreateSNSTopic("events", nil), "q") }},
+		"it is a dead-letter queue":   {"delete", addSource},
+		"it is subscribed":            {"delete", subscribe},
 		"another queue to be deleted": {"delete", recreate},
 		"another queue to be purged":  {"purge", recreate},
 		"less can be replayed": {"purge", func(s *teststack.Stack) {
@@ -77,7 +79,8 @@ func TestConfirmationFailsIfMoreWouldBeLost(t *testing.T) {
 				c.meanwhile(s)
 
 				page := v.Request(http.StatusBadRequest, "/ui/queues/q", form).Body.String()
-				if text := teststack.PageText(page); !strings.Contains(text, "has changed since this dialog was opened") {
+				text := teststack.PageText(page)
+				if !strings.Contains(text, "has changed since this dialog was opened") {
 					t.Errorf("the page does not say why nothing was deleted: %s", text)
 				}
 				s.WantVisible("q", 1)
@@ -94,7 +97,8 @@ func TestDeletionGoesOnIfLessIsLost(t *testing.T) {
 		v := s.OpenConsole(console.Options{})
 		form := openDialog(v, "delete")
 		addPlainConsumer(s, "ledger")
-		wantNo(t, v.WantPage(http.StatusOK, "/ui/queues/q", "can still read the messages"), "all its messages are deleted")
+		page := v.WantPage(http.StatusOK, "/ui/queues/q", "can still read the messages")
+		wantNo(t, page, "all its messages are deleted")
 
 		v.Request(http.StatusSeeOther, "/ui/queues/q", form)
 		s.WantConsumers("/local/q", "ledger")
@@ -139,7 +143,9 @@ func TestReplayedDeadLetterKeepsItsSource(t *testing.T) {
 			}
 			for i, m := range replay(dead) {
 				was := letters[i]
-				if m.DeadLetterSource != jobs || m.DeadLetterReason != was.DeadLetterReason || m.ReceiveCount != 1 || m.ID == was.ID || m.Sent <= was.Arrived {
+				keepsSource := m.DeadLetterSource == jobs && m.DeadLetterReason == was.DeadLetterReason
+				isNew := m.ID != was.ID && m.Sent > was.Arrived
+				if !keepsSource || !isNew || m.ReceiveCount != 1 {
 					t.Errorf("the copy is %+v, want a new message with the source of %+v", m, was)
 				}
 			}
@@ -160,7 +166,9 @@ func TestWaitingRedriveSaysWhy(t *testing.T) {
 		held := s.Receive(dead, object{"MaxNumberOfMessages": 1, "VisibilityTimeout": 600})[0]
 		v := s.OpenConsole(console.Options{})
 		path := "/ui/queues/" + dead + "/dead-letters"
-		v.WantPage(http.StatusOK, path, "This tries to move the 1 message waiting", "It does not move the 1 message in flight. It waits until",
+		v.WantPage(http.StatusOK, path,
+			"This tries to move the 1 message waiting",
+			"It does not move the 1 message in flight. It waits until",
 			"To include it, release it first.")
 
 		s.StartMove(dead, jobs, 0)
@@ -188,7 +196,8 @@ func TestRedriveSaysWhatItLeavesInFlight(t *testing.T) {
 		testcheck.Elapse(10 * time.Second)
 		v.WantPage(http.StatusOK, "/ui/queues/dead/dead-letters", "The task waits for 1 message that is delayed")
 		s.WantMove(dead, "COMPLETED 2/2", teststack.SleepSecond)
-		v.WantPage(http.StatusOK, "/ui/queues/dead/dead-letters", "The queue has 1 message in flight. A redrive does not move messages in flight.")
+		v.WantPage(http.StatusOK, "/ui/queues/dead/dead-letters",
+			"The queue has 1 message in flight. A redrive does not move messages in flight.")
 	})
 }
 
@@ -256,14 +265,16 @@ func TestErrorsGiveNoAdviceThatCannotWork(t *testing.T) {
 		s.Call("DeleteQueue", object{"QueueUrl": "target"})
 		s.AwaitReplay("q")
 		wantNo(t, v.WantPage(http.StatusOK, "/ui/queues/q/replay", "The destination no longer exists."), "source queue")
-		refused("/ui/queues/q/replay", url.Values{"do": {"cancel-replay"}, "task": {replay.ID}}, "The replay is not running.")
+		cancel := url.Values{"do": {"cancel-replay"}, "task": {replay.ID}}
+		refused("/ui/queues/q/replay", cancel, "The replay is not running.")
 
 		s.Send("q", "4")
 		path := v.RedirectOf("/ui/queues/q/messages/delete?contains=4")
 		positions := valuesOf(steps(v, path), "positions")
 		s.Call("DeleteQueue", object{"QueueUrl": "q"})
 		s.CreateQueue("q", nil)
-		refused(path, url.Values{"do": {"change"}, "positions": positions}, "created again after this page was loaded. Search again.")
+		change := url.Values{"do": {"change"}, "positions": positions}
+		refused(path, change, "created again after this page was loaded. Search again.")
 	})
 }
 
@@ -275,12 +286,14 @@ func TestRefusedPreviewsLeadBack(t *testing.T) {
 		s.Drain("q")
 		v := s.OpenConsole(console.Options{})
 
-		refused := v.WantPage(http.StatusBadRequest, v.RedirectOf("/ui/queues/q/messages/replay?partition=9&back=./queues/q/replay"))
+		preview := v.RedirectOf("/ui/queues/q/messages/replay?partition=9&back=./queues/q/replay")
+		refused := v.WantPage(http.StatusBadRequest, preview)
 		if !strings.Contains(refused, `href="./queues/q/replay">Back<`) {
 			t.Errorf("the refused preview has no way back: %s", teststack.PageText(refused))
 		}
 
-		export := v.WantPage(http.StatusOK, v.RedirectOf("/ui/queues/q/messages/export?state=deleted"), "Show the message")
+		preview = v.RedirectOf("/ui/queues/q/messages/export?state=deleted")
+		export := v.WantPage(http.StatusOK, preview, "Show the message")
 		link, _, _ := strings.Cut(export, `">Show the message`)
 		v.WantPage(http.StatusOK, "/ui/"+link[strings.LastIndex(link, `"./`)+3:], "1 message matched.")
 	})

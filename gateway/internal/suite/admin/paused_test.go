@@ -32,7 +32,8 @@ func TestOperatorFindsAndMovesAPausedPoisonMessage(t *testing.T) {
 				got = s.Receive(url, object{"MaxNumberOfMessages": 1, "WaitTimeSeconds": 20})
 			}
 			handle := "uncounted:" + teststack.Text(got[0]["ReceiptHandle"])
-			s.Call("ChangeMessageVisibility", object{"QueueUrl": url, "ReceiptHandle": handle, "VisibilityTimeout": 600})
+			pause := object{"QueueUrl": url, "ReceiptHandle": handle, "VisibilityTimeout": 600}
+			s.Call("ChangeMessageVisibility", pause)
 		}
 
 		var blocked admin.BlockedGroupList

@@ -24,7 +24,8 @@ func TestUncountedReturnEndsOnlyItsOwnLease(t *testing.T) {
 
 				receive := func() string {
 					t.Helper()
-					got := at.Receive(q, object{"WaitTimeSeconds": 20, "AttributeNames": []string{"ApproximateReceiveCount"}})
+					params := object{"WaitTimeSeconds": 20, "AttributeNames": []string{"ApproximateReceiveCount"}}
+					got := at.Receive(q, params)
 					if len(got) != 1 || teststack.Nested(got[0], "Attributes")["ApproximateReceiveCount"] != "1" {
 						t.Fatalf("received %v, want the message on its first receive", got)
 					}
@@ -32,7 +33,8 @@ func TestUncountedReturnEndsOnlyItsOwnLease(t *testing.T) {
 				}
 				undo := func(handle string) {
 					t.Helper()
-					at.Call("ChangeMessageVisibility", object{"QueueUrl": name, "ReceiptHandle": "uncounted:" + handle, "VisibilityTimeout": 0})
+					params := object{"QueueUrl": name, "ReceiptHandle": "uncounted:" + handle, "VisibilityTimeout": 0}
+					at.Call("ChangeMessageVisibility", params)
 				}
 				wantInFlight := func() {
 					t.Helper()

@@ -34,7 +34,8 @@ func TestPauseOutlastsAFailoverAndSpendsNoAttempt(t *testing.T) {
 						t.Fatalf("received %v, want the message", got)
 					}
 					attributes := teststack.Nested(got[0], "Attributes")
-					if attributes["ApproximateReceiveCount"] != "1" || attributes["ApproximatePauseCount"] != pauseCount {
+					isFirstReceive := attributes["ApproximateReceiveCount"] == "1"
+					if !isFirstReceive || attributes["ApproximatePauseCount"] != pauseCount {
 						t.Fatalf("the attributes are %v, want 1 receive and the pause count %v", attributes, pauseCount)
 					}
 					if took := time.Since(paused); after > 0 && (took < after || took > after+time.Second) {

@@ -104,7 +104,7 @@ func TestReaderIsRefusedOnceItsConsumerIsMadeAQueue(t *testing.T) {
 
 func TestReadersConsumerCannotBecomeAQueue(t *testing.T) {
 	t.Parallel()
-	runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+	runLibraryWithLog(t, func(t *testing.T, l library) {
 		l.wantLedger(t, topicclient.ReaderOptions{AddConsumer: true})
 		l.sendInOrder("event")
 		l.WantError("CreateQueue", createLedgerQueue(), http.StatusBadRequest, "belongs to a topicclient reader")
@@ -148,7 +148,7 @@ func TestStartTimeHidesMessagesAlthoughTheMarkReplacesIt(t *testing.T) {
 
 func TestCreateQueueWaitsForNoFutureStartTime(t *testing.T) {
 	t.Parallel()
-	runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+	runLibraryWithLog(t, func(t *testing.T, l library) {
 		l.addLedgerInYDB()
 		l.startLedgerAt(time.Now().Add(time.Minute))
 		l.WantError("CreateQueue", createLedgerQueue(), http.StatusBadRequest, "lies in the future")

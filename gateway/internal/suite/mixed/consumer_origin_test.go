@@ -41,12 +41,18 @@ func (l library) wantLedgerListed(t *testing.T, want bool) {
 	}
 }
 
+// runLibraryWithLog is runLibrary with default settings, for a test in which the gateway may log warnings.
+func runLibraryWithLog(t *testing.T, test func(t *testing.T, l library)) {
+	t.Helper()
+	runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, test)
+}
+
 // runWithLedgerQueue runs a test once on a consumer that the gateway has added, and once on one that was added in YDB.
 func runWithLedgerQueue(t *testing.T, test func(t *testing.T, l library)) {
 	t.Helper()
 	for _, origin := range []string{"added", "found"} {
 		t.Run(origin, func(t *testing.T) {
-			runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+			runLibraryWithLog(t, func(t *testing.T, l library) {
 				if origin == "found" {
 					l.addLedgerInYDB()
 				}
@@ -111,7 +117,8 @@ func TestLoadedQueueCommitsNothingWithTheConsumerOfALaterReader(t *testing.T) {
 
 		// The result depends on whether the queue has noticed the change.
 		handle := fmt.Sprint(held[0]["ReceiptHandle"])
-		l.CallQuery("/", url.Values{"Action": {"DeleteMessage"}, "QueueUrl": {claimedLedger}, "ReceiptHandle": {handle}})
+		request := url.Values{"Action": {"DeleteMessage"}, "QueueUrl": {claimedLedger}, "ReceiptHandle": {handle}}
+		l.CallQuery("/", request)
 		testcheck.Sleep(time.Minute)
 		l.WantError("ReceiveMessage", object{"QueueUrl": claimedLedger}, http.StatusBadRequest, "QueueDoesNotExist")
 		l.wantLedger(t, topicclient.ReaderOptions{}, "event")
@@ -156,7 +163,7 @@ func TestConsumerThatWasAddedInYDBKeepsItsOffsetsAfterUse(t *testing.T) {
 
 func TestFailedDeleteQueueMarksTheConsumerAgain(t *testing.T) {
 	t.Parallel()
-	runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+	runLibraryWithLog(t, func(t *testing.T, l library) {
 		l.addLedgerInYDB()
 		l.Call("CreateQueue", createLedgerQueue())
 		l.sendInOrder("event")

@@ -53,13 +53,20 @@ func TestOnlyCreateQueueMakesAQueueOfAConsumer(t *testing.T) {
 				before := s.DescribeYDBTopic("/local/q")
 
 				for action, params := range map[string]object{
-					"GetQueueUrl": {"QueueName": "q@shop"}, "GetQueueAttributes": {}, "ReceiveMessage": {}, "SendMessage": {"MessageBody": "x"},
-					"SetQueueAttributes": {"Attributes": object{period: "60"}}, "TagQueue": {"Tags": object{"a": "b"}}, "PurgeQueue": {}, "DeleteQueue": {},
+					"GetQueueUrl":        {"QueueName": "q@shop"},
+					"GetQueueAttributes": {},
+					"ReceiveMessage":     {},
+					"SendMessage":        {"MessageBody": "x"},
+					"SetQueueAttributes": {"Attributes": object{period: "60"}},
+					"TagQueue":           {"Tags": object{"a": "b"}},
+					"PurgeQueue":         {},
+					"DeleteQueue":        {},
 				} {
 					params["QueueUrl"] = "q@shop"
 					s.WantError(action, params, http.StatusBadRequest, "call CreateQueue or declare the queue")
 				}
-				s.WantError("CreateQueue", object{"QueueName": "jobs", "Attributes": teststack.RedriveTo("q@shop")}, http.StatusBadRequest, "does not exist")
+				source := object{"QueueName": "jobs", "Attributes": teststack.RedriveTo("q@shop")}
+				s.WantError("CreateQueue", source, http.StatusBadRequest, "does not exist")
 				testcheck.Elapse(time.Minute)
 				if got := s.QueueNames(); !slices.Equal(got, []string{"q"}) {
 					t.Errorf("the queues are %q, want only q", got)
@@ -78,7 +85,8 @@ func TestOnlyCreateQueueMakesAQueueOfAConsumer(t *testing.T) {
 func TestTwoGatewaysAddOneConsumerAutomatically(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		opts := teststack.Options{SharedServer: testserver.Start(t, topicd.Options{}), Catalog: teststack.AutoCreateConsumers}
+		server := testserver.Start(t, topicd.Options{})
+		opts := teststack.Options{SharedServer: server, Catalog: teststack.AutoCreateConsumers}
 		s := teststack.New(t, opts)
 		other := teststack.New(t, opts)
 		testcheck.Elapse(time.Second)
@@ -99,9 +107,15 @@ func TestQueueOnAConsumerGetsItsAttributesAndTags(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		s.CreateYDBTopic("/local/q", 1, "shop")
-		attributes := object{"VisibilityTimeout": "7", period: longestPeriod, "YdbMinActivePartitions": "2", topicRetention: "7200"}
+		attributes := object{
+			"VisibilityTimeout":      "7",
+			"YdbMinActivePartitions": "2",
+			period:                   longestPeriod,
+			topicRetention:           "7200",
+		}
+		tags := object{"team": "shop"}
 		for range 2 {
-			s.Call("CreateQueue", object{"QueueName": "q@shop", "Attributes": attributes, "tags": object{"team": "shop"}})
+			s.Call("CreateQueue", object{"QueueName": "q@shop", "Attributes": attributes, "tags": tags})
 		}
 
 		s.WantStoredAttribute("q@shop", "VisibilityTimeout", "7")
@@ -109,8 +123,10 @@ func TestQueueOnAConsumerGetsItsAttributesAndTags(t *testing.T) {
 			t.Errorf("the tag is %q, want shop", got)
 		}
 		topic := s.DescribeYDBTopic("/local/q")
-		if kept := ydb.KeptUnread(topic, "shop"); kept < 14*day || len(topic.GetPartitions()) != 2 {
-			t.Errorf("the topic has %d partitions and keeps unread messages for %v, want 2 and 14 days", len(topic.GetPartitions()), kept)
+		partitions := len(topic.GetPartitions())
+		if kept := ydb.KeptUnread(topic, "shop"); kept < 14*day || partitions != 2 {
+			t.Errorf("the topic has %d partitions and keeps unread messages for %v, want 2 and 14 days",
+				partitions, kept)
 		}
 		wantTopicPeriod(s, 2*time.Hour)
 	})
@@ -151,7 +167,8 @@ func TestDeleteQueueKeepsAConsumerThatNoGatewayHasAdded(t *testing.T) {
 		"auto_create_consumer":          teststack.AutoCreateConsumers,
 	} {
 		t.Run(name, func(t *testing.T) {
-			teststack.Run(t, teststack.Options{Catalog: change, Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+			opts := teststack.Options{Catalog: change, Log: new(testcheck.Log)}
+			teststack.Run(t, opts, func(t *testing.T, s *teststack.Stack) {
 				s.CreateYDBTopic("/local/orders", 1, "counted", "limited", "received")
 				s.CreateYDBTopic("/local/single", 1, "shop")
 				s.CreateQueue("single@shop", nil)
@@ -188,6 +205,12 @@ func TestTopicPeriodFallsOnlyIfNoOtherApplicationCanNeedIt(t *testing.T) {
 	t.Parallel()
 	const kept = 14 * day
 	create := func(s *teststack.Stack) { s.CreateQueue("q@shop", nil) }
+	createWithPeriod := func(s *teststack.Stack) { s.CreateQueue("q@shop", object{period: defaultPeriod}) }
+	createAndDelete := func(s *teststack.Stack) {
+		url := s.CreateQueue("q@shop", nil)
+		s.Call("DeleteQueue", object{"QueueUrl": url})
+	}
+	available := &Ydb_Topic.Consumer{Name: "shop", AvailabilityPeriod: durationpb.New(kept)}
 	for name, c := range map[string]struct {
 		shop   *Ydb_Topic.Consumer
 		then   func(s *teststack.Stack)
@@ -197,10 +220,10 @@ func TestTopicPeriodFallsOnlyIfNoOtherApplicationCanNeedIt(t *testing.T) {
 		"no queue":             {want: kept},
 		"queue":                {then: create, want: kept},
 		"set through its name": {then: create, setter: "q@shop", want: kept},
-		"deleted queue":        {then: func(s *teststack.Stack) { s.Call("DeleteQueue", object{"QueueUrl": s.CreateQueue("q@shop", nil)}) }, want: kept},
+		"deleted queue":        {then: createAndDelete, want: kept},
 		"important":            {shop: &Ydb_Topic.Consumer{Name: "shop", Important: true}, then: create, want: day},
-		"own availability":     {shop: &Ydb_Topic.Consumer{Name: "shop", AvailabilityPeriod: durationpb.New(kept)}, then: create, want: day},
-		"period set":           {then: func(s *teststack.Stack) { s.CreateQueue("q@shop", object{period: defaultPeriod}) }, want: day},
+		"own availability":     {shop: available, then: create, want: day},
+		"period set":           {then: createWithPeriod, want: day},
 	} {
 		t.Run(name, func(t *testing.T) {
 			teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
@@ -210,7 +233,8 @@ func TestTopicPeriodFallsOnlyIfNoOtherApplicationCanNeedIt(t *testing.T) {
 				if c.then != nil { // A queue can get an availability period.
 					c.then(s)
 				}
-				s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", SetRetentionPeriod: durationpb.New(kept)})
+				retention := durationpb.New(kept)
+				s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", SetRetentionPeriod: retention})
 
 				setOne(s, cmp.Or(c.setter, "q"), topicRetention, "86400")
 				wantTopicPeriod(s, c.want)

@@ -58,7 +58,8 @@ func TestNewQueueWithTheFIFOSuffixIsAFIFOQueue(t *testing.T) {
 				s.WantError("CreateQueue", object{"QueueName": suffixed}, http.StatusBadRequest, needsFIFO)
 				s.WantError("CreateQueue", object{"QueueName": suffixed, "Attributes": object{"FifoQueue": "false"}},
 					http.StatusBadRequest, "FifoQueue")
-				if got := s.CallQuery("/", url.Values{"Action": {"CreateQueue"}, "QueueName": {suffixed}}); got.Status != http.StatusBadRequest {
+				query := url.Values{"Action": {"CreateQueue"}, "QueueName": {suffixed}}
+				if got := s.CallQuery("/", query); got.Status != http.StatusBadRequest {
 					t.Errorf("the Query protocol returns %+v", got)
 				}
 				if got := s.QueueNames(); len(got) > 0 {
@@ -125,7 +126,8 @@ func TestDeclarationMakesNoOtherFIFONameStandard(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		for _, name := range []string{"jobs.fifo", "jobs.fifo@c", "jobs.fifo@c.fifo"} {
-			if err := s.TryDeclare(teststack.DeclaredQueue(name, teststack.Attributes{"FifoQueue": "false"})); err == nil {
+			standard := teststack.DeclaredQueue(name, teststack.Attributes{"FifoQueue": "false"})
+			if err := s.TryDeclare(standard); err == nil {
 				t.Errorf("%s was declared as a standard queue", name)
 			}
 		}

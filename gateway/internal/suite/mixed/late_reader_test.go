@@ -48,7 +48,7 @@ func TestUnfinishedQueueLeavesTheConsumerThatAReaderHasAdded(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+			runLibraryWithLog(t, func(t *testing.T, l library) {
 				restore := l.interceptConsumerAdding(topicd.Fault{Status: Ydb.StatusIds_UNAVAILABLE})
 				l.WantError("CreateQueue", createLedgerQueue(), http.StatusServiceUnavailable, "")
 				l.sendInOrder("read")
@@ -58,7 +58,8 @@ func TestUnfinishedQueueLeavesTheConsumerThatAReaderHasAdded(t *testing.T) {
 
 				resume(l)
 				l.wantLedger(t, topicclient.ReaderOptions{}, "left")
-				l.WantError("ReceiveMessage", object{"QueueUrl": claimedLedger}, http.StatusBadRequest, "sqsgate readers")
+				receive := object{"QueueUrl": claimedLedger}
+				l.WantError("ReceiveMessage", receive, http.StatusBadRequest, "sqsgate readers")
 			})
 		})
 	}
@@ -67,7 +68,7 @@ func TestUnfinishedQueueLeavesTheConsumerThatAReaderHasAdded(t *testing.T) {
 // A rollback treats a gateway's topic that has never had a message differently.
 func TestUnfinishedQueueLeavesAReadersConsumerOnAnUnusedTopic(t *testing.T) {
 	t.Parallel()
-	runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+	runLibraryWithLog(t, func(t *testing.T, l library) {
 		restore := l.interceptConsumerAdding(topicd.Fault{Status: Ydb.StatusIds_UNAVAILABLE})
 		l.WantError("CreateQueue", createLedgerQueue(), http.StatusServiceUnavailable, "")
 		l.wantLedger(t, topicclient.ReaderOptions{AddConsumer: true})
@@ -81,7 +82,7 @@ func TestUnfinishedQueueLeavesAReadersConsumerOnAnUnusedTopic(t *testing.T) {
 
 func TestCreateQueueLeavesTheConsumerThatAReaderAddsFirst(t *testing.T) {
 	t.Parallel()
-	runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+	runLibraryWithLog(t, func(t *testing.T, l library) {
 		l.sendInOrder("event")
 		l.interceptConsumerAdding(topicd.Fault{Delay: 2 * time.Second})
 		var creating sync.WaitGroup
@@ -100,7 +101,7 @@ func TestCreateQueueLeavesTheConsumerThatAReaderAddsFirst(t *testing.T) {
 // A DeleteQueue that cannot remove the journal succeeds, and a scan repeats the whole deletion.
 func TestUnfinishedDeletionLeavesTheConsumerThatAReaderHasAdded(t *testing.T) {
 	t.Parallel()
-	runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+	runLibraryWithLog(t, func(t *testing.T, l library) {
 		l.Call("CreateQueue", createLedgerQueue())
 		restore := l.server.Control.Intercept(teststack.FailCalls("DropTopic", ""))
 		l.Call("DeleteQueue", object{"QueueUrl": claimedLedger})
@@ -120,7 +121,7 @@ func TestDeleteQueueLeavesTheConsumerOfAWaitingReader(t *testing.T) {
 	t.Parallel()
 	for _, topic := range []string{libraryQueue, "app.fifo"} {
 		for phase := range 10 {
-			runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+			runLibraryWithLog(t, func(t *testing.T, l library) {
 				l.CreateYDBTopic("/local/app.fifo", 1)
 				url := l.CreateQueue(topic+"@ledger", object{"FifoQueue": "true"})
 				l.server.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
@@ -139,7 +140,8 @@ func TestDeleteQueueLeavesTheConsumerOfAWaitingReader(t *testing.T) {
 				deleting.Wait()
 
 				testcheck.Sleep(5 * time.Minute)
-				if consumer := ydb.ConsumerOf(l.DescribeYDBTopic("/local/"+topic), "ledger"); !ydb.AddedByReader(consumer) {
+				consumer := ydb.ConsumerOf(l.DescribeYDBTopic("/local/"+topic), "ledger")
+				if !ydb.AddedByReader(consumer) {
 					t.Errorf("in phase %d, the topic %s has the consumer %v, want the reader's", phase, topic, consumer)
 				}
 			})
@@ -153,7 +155,8 @@ func (l library) addReaderOnceFree(t *testing.T, topic string) {
 	path := "/local/" + topic
 	for range 100 {
 		if ydb.ConsumerOf(l.DescribeYDBTopic(path), "ledger") == nil {
-			l.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: path, AddConsumers: []*Ydb_Topic.Consumer{{Name: "ledger", Attributes: ydb.ReaderMark()}}})
+			added := []*Ydb_Topic.Consumer{{Name: "ledger", Attributes: ydb.ReaderMark()}}
+			l.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: path, AddConsumers: added})
 			return
 		}
 		testcheck.Sleep(50 * time.Millisecond)
@@ -163,7 +166,7 @@ func (l library) addReaderOnceFree(t *testing.T, topic string) {
 
 func TestDeleteQueueLeavesAReadersConsumerThatHasReplacedItsOwn(t *testing.T) {
 	t.Parallel()
-	runLibrary(t, teststack.Options{Log: new(testcheck.Log)}, topicclient.Zstd, object{}, func(t *testing.T, l library) {
+	runLibraryWithLog(t, func(t *testing.T, l library) {
 		l.Call("CreateQueue", createLedgerQueue())
 		l.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: libraryTopic, DropConsumers: []string{"ledger"}})
 		l.sendInOrder("read")

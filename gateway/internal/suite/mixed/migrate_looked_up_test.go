@@ -29,7 +29,9 @@ func writeAsEarlierGateway(s *teststack.Stack, op, fields string) {
 }
 
 // runBesideLookup calls test when a gateway of release 0.22 has just looked up a consumer of another application's topic.
-func runBesideLookup(t *testing.T, opts teststack.Options, shop *Ydb_Topic.Consumer, test func(t *testing.T, s *teststack.Stack)) {
+func runBesideLookup(
+	t *testing.T, opts teststack.Options, shop *Ydb_Topic.Consumer, test func(t *testing.T, s *teststack.Stack),
+) {
 	t.Helper()
 	opts.Log = new(testcheck.Log)
 	teststack.Run(t, opts, func(t *testing.T, s *teststack.Stack) {
@@ -39,7 +41,8 @@ func runBesideLookup(t *testing.T, opts teststack.Options, shop *Ydb_Topic.Consu
 		s.WriteRecords("/local/q", 0, "app", teststack.TextRecord("m"))
 
 		topicID := ydb.TopicID(s.DescribeYDBTopic("/local/q").GetSelf())
-		writeAsEarlierGateway(s, "create", fmt.Sprintf(`"bound":true,"own_journal":true,"flat_journal":true,"foreign":true,"topic_created":%q`, topicID))
+		const flags = `"bound":true,"own_journal":true,"flat_journal":true,"foreign":true`
+		writeAsEarlierGateway(s, "create", fmt.Sprintf(`%s,"topic_created":%q`, flags, topicID))
 		testcheck.Elapse(time.Second)
 		test(t, s)
 	})
@@ -80,12 +83,15 @@ func TestEntryThatAnybodyWantsStays(t *testing.T) {
 		"created":       func(s *teststack.Stack) { s.CreateQueue("q@shop", nil) },
 		"claimed":       func(s *teststack.Stack) { writeAsEarlierGateway(s, "set", `"claimed":true`) },
 		"attribute":     func(s *teststack.Stack) { setOne(s, "q@shop", "VisibilityTimeout", "5") },
-		"tag":           func(s *teststack.Stack) { s.Call("TagQueue", object{"QueueUrl": "q@shop", "Tags": object{"a": "b"}}) },
-		"dead letters":  func(s *teststack.Stack) { s.CreateQueue("jobs", teststack.RedriveTo("q@shop")) },
-		"subscribed":    func(s *teststack.Stack) { s.SubscribeRaw(s.CreateSNSTopic("news", nil), "q@shop") },
-		"declared":      func(*teststack.Stack) {},
+		"tag": func(s *teststack.Stack) {
+			s.Call("TagQueue", object{"QueueUrl": "q@shop", "Tags": object{"a": "b"}})
+		},
+		"dead letters": func(s *teststack.Stack) { s.CreateQueue("jobs", teststack.RedriveTo("q@shop")) },
+		"subscribed":   func(s *teststack.Stack) { s.SubscribeRaw(s.CreateSNSTopic("news", nil), "q@shop") },
+		"declared":     func(*teststack.Stack) {},
 		"marked": func(s *teststack.Stack) {
-			s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", AlterConsumers: []*Ydb_Topic.AlterConsumer{ydb.MarkQueue("shop")}})
+			mark := []*Ydb_Topic.AlterConsumer{ydb.MarkQueue("shop")}
+			s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", AlterConsumers: mark})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -115,10 +121,12 @@ func TestEntryOfUnknownUseStays(t *testing.T) {
 
 func TestKeptEntryDoesNotLockOutAReader(t *testing.T) {
 	t.Parallel()
-	runBesideLookup(t, teststack.Options{}, &Ydb_Topic.Consumer{Name: "shop", Attributes: ydb.ReaderMark()}, func(_ *testing.T, s *teststack.Stack) {
+	reader := &Ydb_Topic.Consumer{Name: "shop", Attributes: ydb.ReaderMark()}
+	runBesideLookup(t, teststack.Options{}, reader, func(_ *testing.T, s *teststack.Stack) {
 		s.CreateQueue("jobs", teststack.RedriveTo("q@shop"))
 		wantShop(s, true, false)
-		s.WantError("CreateQueue", object{"QueueName": "q@shop"}, http.StatusBadRequest, "belongs to a topicclient reader")
+		create := object{"QueueName": "q@shop"}
+		s.WantError("CreateQueue", create, http.StatusBadRequest, "belongs to a topicclient reader")
 
 		s.WantDrained("q@shop", "m")
 		testcheck.Elapse(15 * time.Minute)
@@ -184,7 +192,8 @@ func TestEntryOfAnEarlierReleaseTakesNoLaterReadersConsumer(t *testing.T) {
 					scan("after the drop")
 					addShop(s, &Ydb_Topic.Consumer{Name: "shop", Attributes: ydb.ReaderMark()})
 
-					s.WantError("CreateQueue", object{"QueueName": "q@shop"}, http.StatusBadRequest, "belongs to a topicclient reader")
+					create := object{"QueueName": "q@shop"}
+					s.WantError("CreateQueue", create, http.StatusBadRequest, "belongs to a topicclient reader")
 					testcheck.Elapse(20 * time.Minute)
 					wantShop(s, false, false)
 				})

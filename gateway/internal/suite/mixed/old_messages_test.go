@@ -93,7 +93,9 @@ func TestBacklogSurvivesEveryWayToBecomeAQueue(t *testing.T) {
 			runInThePast(t, func(t *testing.T, app *pastApplication) {
 				app.createBacklog("q", c.consumers...)
 				s := teststack.New(t, teststack.Options{
-					SharedServer: app.server, Log: new(testcheck.Log), Catalog: func(o *catalog.Options) { o.AutoCreateConsumer = c.autoCreate },
+					SharedServer: app.server,
+					Log:          new(testcheck.Log),
+					Catalog:      func(o *catalog.Options) { o.AutoCreateConsumer = c.autoCreate },
 				})
 				if c.create != nil {
 					s.CreateQueue(c.queue, c.create)
@@ -114,11 +116,12 @@ func TestBacklogSurvivesEveryWayToBecomeAQueue(t *testing.T) {
 func TestShardedAndSplitQueueDeliversOldMessages(t *testing.T) {
 	t.Parallel()
 	runInThePast(t, func(t *testing.T, app *pastApplication) {
+		const scaleUp = Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP
 		resp, err := app.Conn.Topics().CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
 			Path: "/local/q", RetentionPeriod: durationpb.New(14 * day),
 			PartitioningSettings: &Ydb_Topic.PartitioningSettings{
 				MinActivePartitions: 2, MaxActivePartitions: 10,
-				AutoPartitioningSettings: &Ydb_Topic.AutoPartitioningSettings{Strategy: Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP},
+				AutoPartitioningSettings: &Ydb_Topic.AutoPartitioningSettings{Strategy: scaleUp},
 			},
 		})
 		testcheck.Must(t, ydb.Operation(resp.GetOperation(), err, nil))
@@ -144,7 +147,8 @@ func TestOnlyAPeriodThatSomeoneHasSetExpiresMessages(t *testing.T) {
 			t.Run(way+"/"+value, func(t *testing.T) {
 				runInThePast(t, func(t *testing.T, app *pastApplication) {
 					app.createBacklog("q", teststack.DefaultConsumer)
-					f := teststack.NewFleet(t, teststack.FleetOptions{Server: app.server, Log: new(testcheck.Log)}, "a", "b")
+					opts := teststack.FleetOptions{Server: app.server, Log: new(testcheck.Log)}
+					f := teststack.NewFleet(t, opts, "a", "b")
 					f.All[0].Receive("q", object{"VisibilityTimeout": 0})
 					owner, others := f.Owner("q")
 
@@ -211,7 +215,8 @@ func TestCreateQueueThatCannotRaiseTheTopicsRetention(t *testing.T) {
 				return f
 			})
 
-			got, err := s.Do(t.Context(), s.Request("CreateQueue", object{"QueueName": "q", "Attributes": object{period: defaultPeriod}}))
+			request := s.Request("CreateQueue", object{"QueueName": "q", "Attributes": object{period: defaultPeriod}})
+			got, err := s.Do(t.Context(), request)
 			testcheck.Must(t, err)
 			if got.Status != want {
 				t.Errorf("after %v, CreateQueue has the status %d, want %d", status, got.Status, want)
@@ -272,7 +277,8 @@ func TestOldDeadLetterDoesNotExpireOnArrival(t *testing.T) {
 		}
 
 		renewed := map[string]bool{}
-		for _, m := range s.Receive("dead", object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"SentTimestamp"}}) {
+		letters := s.Receive("dead", object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"SentTimestamp"}})
+		for _, m := range letters {
 			millis, err := strconv.ParseInt(teststack.Text(teststack.Nested(m, "Attributes")["SentTimestamp"]), 10, 64)
 			testcheck.Must(t, err)
 			renewed[teststack.Text(m["Body"])] = millis > sent.Add(time.Second).UnixMilli()
@@ -288,8 +294,9 @@ func TestOldMessageIsNotSaidToExpire(t *testing.T) {
 	teststack.RunWithExistingTopic(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		s.CreateQueue("q", nil)
 		q := s.DescribeQueue("q")
-		if got := strings.Join(q.Warnings, "; "); !strings.Contains(got, "the topic decides") || strings.Contains(got, "about to expire") {
-			t.Errorf("the warnings are %q, want only that the topic decides", got)
+		warnings := strings.Join(q.Warnings, "; ")
+		if !strings.Contains(warnings, "the topic decides") || strings.Contains(warnings, "about to expire") {
+			t.Errorf("the warnings are %q, want only that the topic decides", warnings)
 		}
 		if got := q.Consumers[0].ExpirySeconds; got != nil {
 			t.Errorf("messages are said to expire after %d s", *got)

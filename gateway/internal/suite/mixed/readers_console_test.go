@@ -52,8 +52,10 @@ func TestConsoleLeadsToAStoppedReader(t *testing.T) {
 		})
 		a, b := l.a.OpenConsole(console.Options{}), l.b.OpenConsole(console.Options{})
 		for _, v := range []*teststack.Browser{a, b} {
-			v.WantPage(http.StatusOK, "/ui/health", "The reader ledger is not connected. Its oldest message in partition 0 has waited for",
-				"Start it. If it stops again, look at that message: sqsgate readers peek orders.fifo ledger --partition 0")
+			const problem = "The reader ledger is not connected. Its oldest message in partition 0 has waited for"
+			const advice = "Start it. If it stops again, look at that message: " +
+				"sqsgate readers peek orders.fifo ledger --partition 0"
+			v.WantPage(http.StatusOK, "/ui/health", problem, advice)
 		}
 		stopCounting()
 		if reads.Load() > 0 {
@@ -95,9 +97,10 @@ func TestConsoleMarksAConnectedReaderByTheAlertsRule(t *testing.T) {
 			if handled == 1 {
 				continue
 			}
+			marks := map[string]string{"/ui/": "FIFO Reader ", "/ui/health": "The reader ", ledgerPage: "no progress"}
 			for range 10 {
 				testcheck.Elapse(time.Minute)
-				wantMarks(t, v, map[string]string{"/ui/": "FIFO Reader ", "/ui/health": "The reader ", ledgerPage: "no progress"}, false)
+				wantMarks(t, v, marks, false)
 			}
 			testcheck.Elapse(2 * time.Minute)
 			wantAttention(t, v, "makes no progress")
@@ -115,7 +118,8 @@ func TestQueuePageShowsAStandstillBeforeTheAlert(t *testing.T) {
 		v := l.b.OpenConsole(console.Options{})
 		wantPage := func(want, unwanted string) {
 			t.Helper()
-			if text := teststack.PageText(v.WantPage(http.StatusOK, ledgerPage, want)); strings.Contains(text, unwanted) {
+			page := v.WantPage(http.StatusOK, ledgerPage, want)
+			if text := teststack.PageText(page); strings.Contains(text, unwanted) {
 				t.Errorf("the page shows %q: %s", unwanted, text)
 			}
 		}
@@ -145,7 +149,8 @@ func TestQueuePageLetsPartitionsWaitForTheirTurn(t *testing.T) {
 	t.Parallel()
 	runSplitQueue(t, "", func(t *testing.T, l *splitQueue) {
 		const queue = "wide.fifo"
-		l.a.CreateQueue(queue, object{"FifoQueue": "true", "ContentBasedDeduplication": "true", "YdbMinActivePartitions": "8"})
+		attributes := object{"FifoQueue": "true", "ContentBasedDeduplication": "true", "YdbMinActivePartitions": "8"}
+		l.a.CreateQueue(queue, attributes)
 		r, err := topicclient.OpenReader(t.Context(), topicclient.ReaderOptions{
 			Driver: l.db, Topic: queue, Consumer: "ledger", AddConsumer: true,
 		})
@@ -156,7 +161,8 @@ func TestQueuePageLetsPartitionsWaitForTheirTurn(t *testing.T) {
 		}
 		v := l.b.OpenConsole(console.Options{})
 		warns := func() bool {
-			return strings.Contains(teststack.PageText(v.WantPage(http.StatusOK, "/ui/queues/"+queue, "ledger")), "committed nothing")
+			page := v.WantPage(http.StatusOK, "/ui/queues/"+queue, "ledger")
+			return strings.Contains(teststack.PageText(page), "committed nothing")
 		}
 
 		handled := 0
@@ -205,15 +211,21 @@ func TestConsoleShowsATopicThatStaysForItsReaders(t *testing.T) {
 		const kept = "Topics of deleted queues"
 		l.add(topicclient.ReaderOptions{Consumer: "archive"})
 		v := l.b.OpenConsole(console.Options{})
-		v.WantPage(http.StatusOK, ledgerPage+"/partitions", "These readers keep the topic: archive , ledger", "sqsgate readers drop orders.fifo")
+		v.WantPage(http.StatusOK, ledgerPage+"/partitions",
+			"These readers keep the topic: archive , ledger", "sqsgate readers drop orders.fifo")
 		deleteQueue := func() string { return v.Post(ledgerPage, "do", "delete", "confirm", ledgerQueue) }
 
-		v.WantPage(http.StatusOK, deleteQueue(), "The queue was deleted. Its topic stays for its Topic API readers.", kept,
+		v.WantPage(http.StatusOK, deleteQueue(),
+			"The queue was deleted. Its topic stays for its Topic API readers.", kept,
 			"orders.fifo archive not connected", "orders.fifo ledger not connected", " 96 ")
-		l.a.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/health", "The topic of the deleted queue orders.fifo The reader archive is not connected")
+		otherConsole := l.a.OpenConsole(console.Options{})
+		otherConsole.WantPage(http.StatusOK, "/ui/health",
+			"The topic of the deleted queue orders.fifo The reader archive is not connected")
 
 		created := v.Post("/ui/", "do", "create", "name", ledgerQueue, "YdbMaxActivePartitions", "2")
-		v.WantPage(http.StatusOK, created, "has inherited the topic's settings, and its 3 active partitions", "get its messages too: archive , ledger .")
+		v.WantPage(http.StatusOK, created,
+			"has inherited the topic's settings, and its 3 active partitions",
+			"get its messages too: archive , ledger .")
 		if strings.Contains(v.WantPage(http.StatusOK, "/ui/"), kept) {
 			t.Error("the topic of an existing queue is listed as that of a deleted one")
 		}

@@ -35,10 +35,17 @@ func TestReaderGetsNoCopyForAQueue(t *testing.T) {
 		// warned means that the gateway cannot tell that topicclient reads with the consumer.
 		warned bool
 	}{
-		"added":        {between: func(t *testing.T, l library) { l.wantLedger(t, adding, "early") }, want: []string{"late"}},
-		"added in YDB": {between: func(_ *testing.T, l library) { l.addLedgerInYDB() }, want: []string{"early", "late"}, warned: true},
-		"skipped":      {between: move("skip?reader=ledger&partition=0&offset=0"), want: []string{"late"}},
-		"moved":        {between: move("seek?reader=ledger&to=end"), want: []string{"late"}},
+		"added": {
+			between: func(t *testing.T, l library) { l.wantLedger(t, adding, "early") },
+			want:    []string{"late"},
+		},
+		"added in YDB": {
+			between: func(_ *testing.T, l library) { l.addLedgerInYDB() },
+			want:    []string{"early", "late"},
+			warned:  true,
+		},
+		"skipped": {between: move("skip?reader=ledger&partition=0&offset=0"), want: []string{"late"}},
+		"moved":   {between: move("seek?reader=ledger&to=end"), want: []string{"late"}},
 		"started": {
 			between: func(t *testing.T, l library) {
 				l.wantLedger(t, topicclient.ReaderOptions{AddConsumer: true, StartAt: time.Now()})
@@ -48,7 +55,8 @@ func TestReaderGetsNoCopyForAQueue(t *testing.T) {
 		"marked by 0.22": {
 			between: func(_ *testing.T, l library) {
 				marked := &Ydb_Topic.Consumer{Name: "ledger", ReadFrom: &timestamppb.Timestamp{Seconds: 100_000_061}}
-				l.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: libraryTopic, AddConsumers: []*Ydb_Topic.Consumer{marked}})
+				added := []*Ydb_Topic.Consumer{marked}
+				l.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: libraryTopic, AddConsumers: added})
 			},
 			want: []string{"early", "late"},
 		},
@@ -98,11 +106,13 @@ func TestOnlyASeekBeforeTheStartTimeAltersTheTopic(t *testing.T) {
 			}
 			return f
 		})
-		l.AdminCall(http.MethodPost, libraryQueue+"/readers/skip?reader=ledger&partition=0&offset=1", new(admin.ReaderResult))
+		const skip = libraryQueue + "/readers/skip?reader=ledger&partition=0&offset=1"
+		l.AdminCall(http.MethodPost, skip, new(admin.ReaderResult))
 		l.wantLedger(t, topicclient.ReaderOptions{}, "late")
 
 		const seek = libraryQueue + "/readers/seek?reader=ledger&to=oldest"
-		if w := l.AdminDo(admin.Options{}, http.MethodPost, seek); !strings.Contains(w.Body.String(), "was interrupted") {
+		w := l.AdminDo(admin.Options{}, http.MethodPost, seek)
+		if !strings.Contains(w.Body.String(), "was interrupted") {
 			t.Fatalf("got %d %s, want an interrupted seek", w.Code, w.Body)
 		}
 		allow()
