@@ -15,9 +15,6 @@ func (s *Status) noteFailure(err error) {
 	s.Failure = err.Error()
 	s.Temporary = !needsOperator(err)
 	s.DiskFull = ydb.DiskFull(err)
-	if notCreated, ok := errors.AsType[*notCreatedError](err); ok {
-		s.RejectedBy = notCreated.rejectedBy
-	}
 }
 
 // needsOperator reports whether a subscription will stay stalled until somebody changes a setting or a permission.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/codec"
 	"sqsgate/gateway/auth"
 	"sqsgate/gateway/declare"
 	"sqsgate/gateway/sns/declared"
@@ -32,6 +33,14 @@ func runWithConsumer(t *testing.T, opts teststack.Options, test func(*testing.T,
 	})
 }
 
+// wantLastError checks that the failure of a queue's subscription to the topic t contains a text.
+func wantLastError(s *teststack.Stack, queue, text string) {
+	s.T.Helper()
+	if got := s.SubscriptionStatus("t", queue).LastError; !strings.Contains(got, text) {
+		s.T.Errorf("the subscription reports %q, want %q", got, text)
+	}
+}
+
 func TestSubscribeRejectsANameThatIsOnlyAConsumer(t *testing.T) {
 	t.Parallel()
 	for _, opts := range []teststack.Options{{}, {Catalog: teststack.AutoCreateConsumers}} {
@@ -49,7 +58,7 @@ func TestSubscribeRejectsANameThatIsOnlyAConsumer(t *testing.T) {
 			const remedy = "call CreateQueue or declare the queue"
 			policy := teststack.SubscriptionRedrivePolicy(onlyConsumer)
 			wantRejected(remedy, "Subscribe", teststack.SubscribeParams("t", onlyConsumer)...)
-			wantRejected(remedy, "Subscribe", teststack.AppendAttributes(teststack.SubscribeParams("t", "q"), "RedrivePolicy", policy)...)
+			wantRejected(remedy, "Subscribe", teststack.SubscribeParams("t", "q", "RedrivePolicy", policy)...)
 			wantRejected("receive-only", "Subscribe", teststack.SubscribeParams("t", "orders@new.fifo")...)
 
 			arn := s.CallSNS("Subscribe", teststack.SubscribeParams("t", "q")...).Text("SubscriptionArn")
@@ -100,26 +109,27 @@ func TestDeclaredSubscriptionNeedsMoreThanAConsumer(t *testing.T) {
 
 func TestDeliveriesWaitUntilTheirConsumerIsAQueue(t *testing.T) {
 	t.Parallel()
+	redriveTo := func(queue string) []string {
+		return []string{"RedrivePolicy", teststack.SubscriptionRedrivePolicy(queue)}
+	}
 	for name, c := range map[string]struct {
-		queue string
-		more  []string
+		queue      string
+		attributes []string
 	}{
 		"queue":                     {queue: onlyConsumer},
-		"missing dead-letter queue": {onlyConsumer, []string{"RedrivePolicy", teststack.SubscriptionRedrivePolicy("gone")}},
-		"dead-letter queue":         {"gone", []string{"RedrivePolicy", teststack.SubscriptionRedrivePolicy(onlyConsumer)}},
+		"missing dead-letter queue": {onlyConsumer, redriveTo("gone")},
+		"dead-letter queue":         {"gone", redriveTo(onlyConsumer)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runWithConsumer(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 				topic := s.CreateSNSTopic("t", nil)
-				s.SubscribeRaw(topic, c.queue, c.more...)
+				s.SubscribeRaw(topic, c.queue, c.attributes...)
 				s.Publish(topic, "a", "b")
 				testcheck.Elapse(time.Minute)
 				s.Publish(topic, "c")
 				testcheck.Elapse(time.Minute)
 
-				if got := s.SubscriptionStatus("t", c.queue).LastError; !strings.Contains(got, "create or declare the queue") {
-					t.Errorf("the subscription reports %q", got)
-				}
+				wantLastError(s, c.queue, "create or declare the queue")
 				if got := s.QueueNames(); len(got) > 0 || len(s.ReadRecords("/local/orders", 0)) > 0 {
 					t.Errorf("the deliveries have used the topic; the queues are %q", got)
 				}
@@ -201,13 +211,12 @@ func TestRemovalFirstDeliversToAQueueThatWasJustCreated(t *testing.T) {
 	}
 }
 
-// stallAtDeadLetterQueue returns the ARN of a subscription of the queue q. Its first message waits for the dead-letter
-// queue onlyConsumer, and the message "follows" waits behind it.
-func stallAtDeadLetterQueue(t *testing.T, s *teststack.Stack) string {
-	t.Helper()
+// publishRejected subscribes the queue q with a dead-letter queue, and returns the subscription's ARN. It publishes
+// the message "rejected", which q rejects, and then the message "follows".
+func publishRejected(s *teststack.Stack, deadLetters string) string {
 	topic := s.CreateSNSTopic("t", nil)
 	s.CreateQueue("q", nil)
-	sub := s.SubscribeRaw(topic, "q", "RedrivePolicy", teststack.SubscriptionRedrivePolicy(onlyConsumer))
+	sub := s.SubscribeRaw(topic, "q", "RedrivePolicy", teststack.SubscriptionRedrivePolicy(deadLetters))
 
 	// A raw delivery cannot have this many attributes.
 	params := []string{"TopicArn", teststack.TopicARNPrefix + "t", "Message", "rejected"}
@@ -219,52 +228,115 @@ func stallAtDeadLetterQueue(t *testing.T, s *teststack.Stack) string {
 	s.CallSNS("Publish", params...)
 	s.Publish(topic, "follows")
 	testcheck.Elapse(time.Minute)
-	if got := s.SubscriptionStatus("t", "q").LastError; !strings.Contains(got, "wait for queue "+onlyConsumer) {
-		t.Fatalf("the subscription reports %q", got)
-	}
 	return teststack.TopicARNPrefix + "t:" + sub.ID
 }
 
-func TestSubscriptionThatWaitsForItsDeadLetterQueueCanBeRemoved(t *testing.T) {
+func TestDeadLetterQueueThatIsOnlyAConsumerDoesNotHoldBackTheQueue(t *testing.T) {
 	t.Parallel()
-	runWithConsumer(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
-		s.CallSNS("Unsubscribe", "SubscriptionArn", stallAtDeadLetterQueue(t, s))
-	})
+	for _, opts := range []teststack.Options{{}, {Catalog: teststack.AutoCreateConsumers}} {
+		runWithConsumer(t, opts, func(t *testing.T, s *teststack.Stack) {
+			publishRejected(s, onlyConsumer)
+			s.WantDrained("q", "follows")
+			s.WantDeliveries("t", "q", 1, 0, 0, 1)
+			if got := s.ReadRecords("/local/orders", 0); len(got) > 0 {
+				t.Errorf("the other application's topic has got %d records", len(got))
+			}
+		})
+	}
 }
 
-func TestRemovalFirstDeliversIfTheDeadLetterQueueWasJustCreated(t *testing.T) {
+func TestRemovalKeepsTheMessagesThatWaitForADeadLetterQueue(t *testing.T) {
 	t.Parallel()
-	runWithConsumer(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
-		arn := stallAtDeadLetterQueue(t, s)
-		s.CreateQueue(onlyConsumer, nil)
-		s.CallSNS("Unsubscribe", "SubscriptionArn", arn)
-		s.WantDrained("q", "follows")
-	})
+	const deadLetters = "orders@dead"
+	for name, end := range map[string]func(s *teststack.Stack, arn string){
+		"queue is created": func(s *teststack.Stack, _ string) { s.CreateQueue(deadLetters, nil) },
+		"policy is removed": func(s *teststack.Stack, arn string) {
+			s.CallSNS("SetSubscriptionAttributes", "SubscriptionArn", arn, "AttributeName", "RedrivePolicy")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			opts := teststack.Options{Catalog: teststack.AutoCreateConsumers}
+			runWithConsumer(t, opts, func(t *testing.T, s *teststack.Stack) {
+				arn := publishRejected(s, deadLetters)
+				wantLastError(s, "q", "wait for queue "+deadLetters)
+				got := s.DoSNS(s.SNSRequest("Unsubscribe", "SubscriptionArn", arn))
+				if got.Text("Code") != "ServiceUnavailable" {
+					t.Fatalf("Unsubscribe returns %+v", got)
+				}
+
+				end(s, arn)
+				s.CallSNS("Unsubscribe", "SubscriptionArn", arn)
+				s.WantDrained("q", "follows")
+				if slices.Contains(s.QueueNames(), deadLetters) {
+					s.WantDrained(deadLetters, "rejected")
+				}
+			})
+		})
+	}
 }
 
-func TestWaitingSubscriptionWhoseDeadLetterQueueDeniesCanBeRemoved(t *testing.T) {
+func TestMessageThatTheDeadLetterQueueRejectsDoesNotWaitForAConsumer(t *testing.T) {
 	t.Parallel()
-	runWithConsumer(t, teststack.Options{Gateway: teststack.EnforcePolicies}, func(t *testing.T, s *teststack.Stack) {
+	runWithConsumer(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
 		topic := s.CreateSNSTopic("t", nil)
 		s.CreateQueue("dead", nil)
+		s.LimitCodecs("/local/dead", codec.Raw)
 		sub := s.SubscribeRaw(topic, onlyConsumer, "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
+
+		// Attributes that do not fit into the metadata need the envelope codec.
+		large := []codec.Attribute{{Name: "a", DataType: "String", Value: []byte(strings.Repeat("x", 5000))}}
+		s.PublishMessages(topic, codec.Message{Body: []byte("rejected"), Attributes: large})
+		s.Publish(topic, "follows")
 		testcheck.Elapse(time.Minute)
-		s.Publish(topic, "waits")
-		testcheck.Elapse(time.Minute)
-		if got := s.SubscriptionStatus("t", onlyConsumer).LastError; !strings.Contains(got, "wait for queue "+onlyConsumer) {
-			t.Fatalf("the subscription reports %q", got)
-		}
 
 		s.CallSNS("Unsubscribe", "SubscriptionArn", teststack.TopicARNPrefix+"t:"+sub.ID)
+		s.WantDrained("dead", "follows")
 	})
+}
+
+func TestRemovalOfAWaitingSubscriptionWhoseDeadLetterQueueDenies(t *testing.T) {
+	t.Parallel()
+	for name, allowed := range map[string]string{
+		"the denial lasts":                "",
+		"the queue was just created":      onlyConsumer,
+		"the denial has just been lifted": "dead",
+	} {
+		t.Run(name, func(t *testing.T) {
+			opts := teststack.Options{Gateway: teststack.EnforcePolicies}
+			runWithConsumer(t, opts, func(t *testing.T, s *teststack.Stack) {
+				topic := s.CreateSNSTopic("t", nil)
+				s.CreateQueue("dead", nil)
+				sub := s.SubscribeRaw(topic, onlyConsumer, "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
+				testcheck.Elapse(time.Minute)
+				s.Publish(topic, "waits")
+				testcheck.Elapse(time.Minute)
+				s.CreateQueue("unrelated", nil) // Any change of the catalog makes a denied delivery start again.
+				testcheck.Elapse(time.Minute)
+				wantLastError(s, onlyConsumer, "wait for queue "+onlyConsumer)
+
+				policy := object{"Policy": teststack.Policy(teststack.GrantToTopic("t"))}
+				switch allowed {
+				case onlyConsumer:
+					s.CreateQueue(allowed, policy)
+				case "dead":
+					s.Call("SetQueueAttributes", object{"QueueUrl": allowed, "Attributes": policy})
+				}
+				s.CallSNS("Unsubscribe", "SubscriptionArn", teststack.TopicARNPrefix+"t:"+sub.ID)
+				if allowed != "" {
+					s.WantDrained(allowed, "waits")
+				}
+			})
+		})
+	}
 }
 
 func TestDeliveryRestoresOnlyAQueueThatWasNotDeleted(t *testing.T) {
 	t.Parallel()
-	runWithConsumer(t, teststack.Options{Catalog: teststack.AutoCreateConsumers}, func(t *testing.T, s *teststack.Stack) {
+	opts := teststack.Options{Catalog: teststack.AutoCreateConsumers}
+	runWithConsumer(t, opts, func(t *testing.T, s *teststack.Stack) {
 		const queue = "orders@ledger"
 		topic := s.CreateSNSTopic("t", nil)
-		s.CallSNS("Subscribe", teststack.AppendAttributes(teststack.SubscribeParams("t", queue), "RawMessageDelivery", "true")...)
+		s.CallSNS("Subscribe", teststack.SubscribeParams("t", queue, "RawMessageDelivery", "true")...)
 
 		s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", DropConsumers: []string{"ledger"}})
 		for range 4 {
