@@ -49,7 +49,7 @@ func (s *writeSession) take(m any) bool {
 		return false
 	}
 	s.expectResponse()
-	if srv := s.topic.srv; s.passQuota(op) && (srv.store.CommitNow(op) || srv.store.Submit(srv.noWait, op) == nil) {
+	if srv := s.topic.srv; s.passQuota(op) && srv.store.Submit(srv.noWait, op) == nil {
 		return true
 	}
 	s.mu.Lock()

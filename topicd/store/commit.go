@@ -35,24 +35,6 @@ func (s *Store) Submit(ctx context.Context, op Op) error {
 	return s.queue.put(ctx, s.failed, op)
 }
 
-// CommitNow commits op in the caller's goroutine, which saves two goroutine switches. It returns false
-// and does nothing unless the store is in memory, idle and has room. A store on disk never does this,
-// because the caller could not give up a sync that hangs.
-func (s *Store) CommitNow(op Op) bool {
-	if !s.inMemory() || !s.committing.TryLock() {
-		return false
-	}
-	defer s.committing.Unlock()
-	if !s.queue.idle() || s.Err() != nil {
-		return false
-	}
-	room, _ := s.updateRoom()
-	if room == RoomData {
-		s.commitRound([]Op{op}, room) // After a failure, commitLoop rejects the queued ops.
-	}
-	return room == RoomData
-}
-
 func (s *Store) commitLoop() {
 	defer close(s.rounds)
 	var ops []Op
@@ -61,11 +43,9 @@ func (s *Store) commitLoop() {
 		case <-s.queue.ready:
 		case <-s.failed:
 		}
-		s.committing.Lock()
 		s.stalls.begin(applying)
 		ops, more = s.commitQueued(ops[:0])
 		s.stalls.end(applying)
-		s.committing.Unlock()
 		clear(ops)
 	}
 }

@@ -50,9 +50,6 @@ func TestFailureEndsEveryOp(t *testing.T) {
 					if err := s.Submit(t.Context(), newOp(forbidden)); !errors.Is(err, cause) {
 						t.Errorf("a later Submit returned %v, want the store's failure", err)
 					}
-					if s.CommitNow(newOp(forbidden)) {
-						t.Error("the failed store accepted an op")
-					}
 				})
 			})
 		}

@@ -15,8 +15,7 @@
 // the queue longer. Further goroutines wait for pebble while space is reclaimed (reclaimer.go,
 // room.go, pressure.go). Close waits for all of them. A timer reports a committer or finisher that the disk holds up (stall.go).
 //
-// A store in memory has no syncs, so its committer also finishes each round. While it is idle, the caller of
-// CommitNow takes the committer's place.
+// A store in memory has no syncs, so its committer also finishes each round.
 //
 // # Invariants
 //

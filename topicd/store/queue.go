@@ -109,13 +109,6 @@ func (q *queue) take(dst []Op, maxBytes int64, held func(Op) bool) (ops []Op, cl
 	return dst, q.closed && len(q.ops) == 0
 }
 
-// idle reports whether the queue is open and empty.
-func (q *queue) idle() bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return len(q.ops) == 0 && !q.closed
-}
-
 // admit makes the blocked calls of put try again. The caller holds mu.
 func (q *queue) admit() {
 	if q.space != nil {

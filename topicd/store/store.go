@@ -16,25 +16,23 @@ import (
 // Store is an open topic store. Its methods may be called concurrently, except that Close must not run
 // concurrently with another method.
 type Store struct {
-	opts     Options
-	db       *pebble.DB
-	lock     *dirLock
-	metrics  *metrics
-	errorLog *errorLog
-	stalls   *stallWatch
-	queue    *queue
-	rounds   chan round
-	// committing is held by whichever goroutine is the committer; see CommitNow.
-	committing sync.Mutex
-	wg         sync.WaitGroup
-	room       atomic.Int32 // the Room that the committer last observed
-	declared   atomic.Int32 // room, except while ops are held
-	round      uint64       // number of the last batch; committer only
-	history    history
-	checkedFS  *checkedFS
-	logFS      *logFS
-	busy       busyPartitions
-	acked      vfs.File // finisher only
+	opts      Options
+	db        *pebble.DB
+	lock      *dirLock
+	metrics   *metrics
+	errorLog  *errorLog
+	stalls    *stallWatch
+	queue     *queue
+	rounds    chan round
+	wg        sync.WaitGroup
+	room      atomic.Int32 // the Room that the committer last observed
+	declared  atomic.Int32 // room, except while ops are held
+	round     uint64       // number of the last batch; committer only
+	history   history
+	checkedFS *checkedFS
+	logFS     *logFS
+	busy      busyPartitions
+	acked     vfs.File // finisher only
 	// ackedFailed records that a failed write to acked has been logged; finisher only.
 	ackedFailed bool
 	freed       int64     // bytes deleted since the last flush of deletions; committer only
