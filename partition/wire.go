@@ -83,7 +83,7 @@ func (pr *producer) trySend() {
 	pr.offer(w) // One request is enough: onResponse sends the next.
 }
 
-// offer sends one request without blocking. An in-memory server may respond before offer returns.
+// offer sends one request without blocking. The server may respond before offer returns.
 func (pr *producer) offer(w *wire) {
 	if !w.sendMu.TryLock() {
 		pr.wakeUp() // the lock holder may have missed the new messages, so let the run goroutine send them

@@ -46,6 +46,9 @@ func (b *Batch) PutMessage(topic uint64, part uint32, m *Message) {
 	b.keep(op.Finish())
 }
 
+// maxNumbersLen is the size of a version and five numbers. A buffer of a constant size needs no allocation.
+const maxNumbersLen = 1 + 5*binary.MaxVarintLen64
+
 // Producer is the stored state of a producer ID on a partition.
 type Producer struct {
 	SeqNo   int64 // highest sequence number written
@@ -54,7 +57,7 @@ type Producer struct {
 
 // PutProducer stores the state of a producer on the partition.
 func (b *Batch) PutProducer(topic uint64, part uint32, id string, p Producer) {
-	value := []byte{formatVersion}
+	value := append(make([]byte, 0, maxNumbersLen), formatVersion)
 	value = binary.AppendUvarint(value, uint64(p.SeqNo))
 	value = binary.AppendUvarint(value, uint64(p.WriteMs))
 	b.set(partitionKey(topic, kindProducer, part, id), value)
@@ -76,9 +79,6 @@ type stateKey struct {
 
 // PutState stores the state of a partition. The last call for a partition in a batch wins.
 func (b *Batch) PutState(topic uint64, part uint32, s State) {
-	if b.states == nil {
-		b.states = make(map[stateKey]State)
-	}
 	b.states[stateKey{topic, part}] = s
 }
 
@@ -87,10 +87,11 @@ func (b *Batch) finish() {
 	for k, s := range b.states {
 		b.putState(k.topic, k.part, s)
 	}
+	clear(b.states)
 }
 
 func (b *Batch) putState(topic uint64, part uint32, s State) {
-	value := []byte{formatVersion}
+	value := append(make([]byte, 0, maxNumbersLen), formatVersion)
 	value = binary.AppendUvarint(value, uint64(s.Start))
 	value = binary.AppendUvarint(value, uint64(s.End))
 	value = binary.AppendUvarint(value, uint64(s.WrittenMs))

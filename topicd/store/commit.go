@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -14,6 +15,10 @@ const (
 	maxRoundBytes = 4 << 20
 	// maxRoundsInFlight is how many batches may wait for their sync.
 	maxRoundsInFlight = 2
+	// yieldingRounds is how many rounds begin with a yield, after an op has arrived during a round. Go runs a woken
+	// goroutine next, so the committer would otherwise get ahead of the requests that are ready to run, and commit each
+	// one alone. Requests that come one at a time would only be delayed by a yield.
+	yieldingRounds = 32
 )
 
 // round is one group commit: a batch and the ops that wrote it.
@@ -38,11 +43,20 @@ func (s *Store) Submit(ctx context.Context, op Op) error {
 func (s *Store) commitLoop() {
 	defer close(s.rounds)
 	var ops []Op
+	yields := 0
 	for more := true; more; {
+		if len(s.queue.ready) > 0 {
+			yields = yieldingRounds
+		}
 		select {
 		case <-s.queue.ready:
 		case <-s.failed:
 		}
+		if yields > 0 {
+			yields--
+			runtime.Gosched()
+		}
+
 		s.stalls.begin(applying)
 		ops, more = s.commitQueued(ops[:0])
 		s.stalls.end(applying)
@@ -74,7 +88,7 @@ func (s *Store) commitQueued(ops []Op) (_ []Op, more bool) {
 // failed.
 func (s *Store) commitRound(ops []Op, room Room) bool {
 	current := round{start: time.Now(), ops: make([]Op, 0, len(ops))}
-	b := Batch{b: s.db.NewBatch(), busy: &s.busy}
+	b := Batch{b: s.db.NewBatch(), busy: &s.busy, states: s.states}
 	for _, op := range ops {
 		err := roomError(op.Room(), room)
 		if err == nil {

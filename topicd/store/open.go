@@ -58,6 +58,7 @@ func newStore(o Options) (*Store, error) {
 		stalls: &stallWatch{log: o.Logger.With(slog.String("dir", o.Dir))},
 		queue:  newQueue(o.QueueOps, o.QueueBytes),
 		rounds: make(chan round, maxRoundsInFlight),
+		states: make(map[stateKey]State),
 		failed: make(chan struct{}), stuck: make(chan struct{}), pressure: make(chan struct{}, 1),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())

@@ -25,9 +25,10 @@ type Store struct {
 	queue     *queue
 	rounds    chan round
 	wg        sync.WaitGroup
-	room      atomic.Int32 // the Room that the committer last observed
-	declared  atomic.Int32 // room, except while ops are held
-	round     uint64       // number of the last batch; committer only
+	room      atomic.Int32       // the Room that the committer last observed
+	declared  atomic.Int32       // room, except while ops are held
+	round     uint64             // number of the last batch; committer only
+	states    map[stateKey]State // Batch.states, reused; committer only
 	history   history
 	checkedFS *checkedFS
 	logFS     *logFS
