@@ -93,8 +93,11 @@ func (o *testObjects) createDirectory(ctx context.Context, parent string) error 
 // create sends the request for an object, and records what remove must drop. It awaits the response even if ctx ends,
 // because the cluster could otherwise create the object after its removal. The connection bounds that wait.
 func (o *testObjects) create(ctx context.Context, object testObject, request func(context.Context) error) error {
-	_, parents, err := nearestDirectory(ctx, o.conn, path.Dir(object.path))
+	parents, err := o.unrecordedParents(ctx, path.Dir(object.path))
 	if err != nil {
+		return err
+	}
+	if err := ctx.Err(); err != nil {
 		return err
 	}
 
@@ -108,6 +111,17 @@ func (o *testObjects) create(ctx context.Context, object testObject, request fun
 		o.parents = append(o.parents, parents...)
 	}
 	return err
+}
+
+// unrecordedParents returns the missing directories that an object in dir may create, unless an earlier one has recorded them.
+func (o *testObjects) unrecordedParents(ctx context.Context, dir string) ([]string, error) {
+	isInDir := func(object testObject) bool { return path.Dir(object.path) == dir }
+	if slices.ContainsFunc(o.created, isInDir) {
+		return nil, nil
+	}
+
+	_, missing, err := nearestDirectory(ctx, o.conn, dir)
+	return missing, err
 }
 
 // isRefusal reports whether err proves that the request has created nothing.
@@ -215,5 +229,5 @@ func nearestDirectory(ctx context.Context, conn *ydb.Conn, dir string) (nearest 
 		}
 		missing = append(missing, dir)
 	}
-	return dir, missing, ctx.Err()
+	return dir, missing, nil
 }

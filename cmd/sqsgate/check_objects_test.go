@@ -105,6 +105,29 @@ func TestCheckEndsDuringEachCreation(t *testing.T) {
 	}
 }
 
+func TestInterruptedCheckCreatesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := testserver.Start(t, topicd.Options{})
+		objects := newTestObjects(server.Conn)
+		ctx, interrupt := context.WithCancel(t.Context())
+		defer interrupt()
+
+		// The second object in a directory needs no lookup, which would notice the interruption too.
+		const dir = "/local/queues"
+		testcheck.Must(t, objects.createTopic(ctx, objects.newTopic(dir)))
+		interrupt()
+		topic := objects.newTopic(dir)
+		if err := objects.createTopic(ctx, topic); !errors.Is(err, context.Canceled) {
+			t.Errorf("the creation returned %v, want the interruption", err)
+		}
+
+		found, err := exists(t.Context(), server.Conn, topic.GetPath())
+		if found || err != nil {
+			t.Errorf("the topic exists: %t, %v", found, err)
+		}
+	})
+}
+
 func TestCheckRemovesItsObjectsAfterASignal(t *testing.T) {
 	for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
 		cluster, server := startCluster(t, topicd.Options{})

@@ -166,8 +166,12 @@ func (p *probe) listings(ctx context.Context) error {
 		return fmt.Errorf("cannot list the database %s: %w", database, err)
 	}
 
+	const consequence = "it cannot find the topics and the state that are stored there"
 	for _, dir := range slices.Compact([]string{database, p.queueRoot, p.stateRoot}) {
-		err := p.recommend(permissionDescribe, dir, "it cannot find the topics and the state that are stored there", p.list(ctx, dir))
+		if dir != database {
+			err = p.list(ctx, dir)
+		}
+		err := p.recommend(permissionDescribe, dir, consequence, err)
 		if err != nil && !ydb.Missing(err) {
 			return fmt.Errorf("cannot list %s: %w", dir, err)
 		}
