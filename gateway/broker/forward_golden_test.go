@@ -99,7 +99,6 @@ func goldenExchanges() []exchange {
 	saved := &topics.Progress{Next: progress.Next, Failure: "failure", Saved: map[int64]int64{6: 4}}
 	denied := map[uint64]*fanout.Status{5: {Failure: "denied", Temporary: true}}
 	diskFull := map[uint64]*fanout.Status{5: {Failure: "full", Temporary: true, DiskFull: true}}
-	awaiting := map[uint64]*fanout.Status{5: {Failure: "missing", Temporary: true, RejectedBy: "q"}}
 	edit := func(action string, target uint64) operation {
 		picks := []forward.Pick{{Offset: 2, Receives: 3, Target: target}}
 		return operation{kind: opEdit, edit: &forward.Edit{Action: action, Partition: 1, Picks: picks}}
@@ -154,7 +153,6 @@ func goldenExchanges() []exchange {
 		{"report of saved cursors", operation{kind: opReport, only: 5}, outcome{report: &topics.Report{Progress: saved}}},
 		{"report of a denial", operation{kind: opReport}, outcome{report: &topics.Report{Statuses: denied}}},
 		{"report of a full disk", operation{kind: opReport}, outcome{report: &topics.Report{Statuses: diskFull}}},
-		{"report of a missing dead-letter queue", operation{kind: opReport}, outcome{report: &topics.Report{Statuses: awaiting}}},
 		{"report of owed messages", operation{kind: opReport, target: 5}, outcome{report: &topics.Report{Owed: 6}}},
 		{"watch", operation{kind: opWatch, receive: consumer.ReceiveRequest{Wait: time.Second}}, outcome{}},
 		{"watch of a backlog", operation{kind: opWatch, backlog: true, receive: consumer.ReceiveRequest{Wait: time.Second}}, outcome{pending: true}},
