@@ -9,8 +9,13 @@ func (m *Machine) Nodes() int { return len(m.nodes.nodes) }
 // LatePauses returns the number of messages and of FIFO groups whose pauses near the expiry are on record.
 func (m *Machine) LatePauses() (messages, groups int) { return len(m.late.since), len(m.late.groups) }
 
-// KeepsLatePauses reports whether the table of the messages' pauses near the expiry is allocated.
-func (m *Machine) KeepsLatePauses() bool { return m.late.since != nil }
+// KeepsLatePauses reports whether a table of the pauses near the expiry is allocated.
+func (m *Machine) KeepsLatePauses() bool { return m.late.since != nil || m.late.groups != nil }
+
+// GroupDelay returns how long a FIFO group has waited for pauses to count, and when that time last grew.
+func (m *Machine) GroupDelay(group Hash) (total, at int64) {
+	return m.late.groups[group].total, m.late.groups[group].at
+}
 
 // Records returns the number of messages that the window has room for.
 func (m *Machine) Records() int {

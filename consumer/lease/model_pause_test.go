@@ -38,7 +38,8 @@ func (d *driver) failAgain(t *rapid.T) {
 		d.now++
 		for _, m := range d.q.msgs {
 			if m.leased && m.last == received {
-				d.step(t, lease.Input{Kind: lease.Undo, Offset: m.Offset, Attempt: m.receives, Received: received, Visibility: 30})
+				delivery := lease.Delivery{Offset: m.Offset, Receives: m.receives, Received: received}
+				d.step(t, pauseOf(delivery, 30))
 			}
 		}
 		d.now += rapid.SampledFrom([]int64{0, 30, 130}).Draw(t, "idle")
@@ -137,10 +138,9 @@ func (q *model) pauseCounts(m *message) bool {
 	}
 
 	w := q.waits[m.Group]
-	if q.now > w.last+q.cfg.Retention/4 {
-		w = groupWait{}
-	}
-	counts = counts || w.total >= q.cfg.Retention/16
+	lastQuarter := q.sent(m) + q.cfg.Retention - q.cfg.Retention/4
+	w.total = min(w.total, max(0, w.last-lastQuarter))
+	counts = counts || w.total > q.timeLeft(m, q.now)/3
 	if counts && q.now >= w.last+patience {
 		if q.waits == nil {
 			q.waits = make(map[lease.Hash]groupWait)
@@ -148,6 +148,23 @@ func (q *model) pauseCounts(m *message) bool {
 		q.waits[m.Group] = groupWait{total: w.total + patience, last: q.now}
 	}
 	return counts
+}
+
+// followWaits checks the groups' delays after a step. A delay ends with its group's last message. The machine may have
+// removed an expired message that the model still has, and a message that the step has loaded comes too late.
+func (d *driver) followWaits(t *rapid.T, in lease.Input) {
+	for group, want := range d.q.waits {
+		keepsDelay := func(m *message) bool {
+			isNew := in.Kind == lease.Load && m.Offset == in.Message.Offset
+			return m.Group == group && !m.gone && !d.q.stale(m) && !isNew
+		}
+		total, last := d.m.GroupDelay(group)
+		if last == 0 && !slices.ContainsFunc(d.q.msgs, keepsDelay) {
+			delete(d.q.waits, group)
+		} else if got := (groupWait{total, last}); got != want {
+			t.Fatalf("a group's delay is %+v, want %+v", got, want)
+		}
+	}
 }
 
 // recoverPauses checks and follows what a recovered machine knows of the pauses. It must know of one that has ended a

@@ -1,22 +1,20 @@
 package lease
 
-import (
-	"cmp"
-	"maps"
-)
+import "cmp"
 
-// A message that always fails could pause until it expires, and in a FIFO group its successors would expire with it. Under a
-// redrive policy, it becomes a dead letter instead:
+// A message that always fails could pause until it expires, and in a FIFO group its successors would expire with it.
+// Under a redrive policy, it becomes a dead letter instead:
 //
-//  1. In the last quarter of its retention, a pause counts as a receive. The queue cannot tell a bad message from an outage,
-//     so that begins only when the message has been pausing there for some time (patience).
-//  2. A long outage must not cost that time again for each message of a group. So pauses also count once no message has been
-//     deleted for three times as long.
-//  3. Shortly before it expires, a message that has paused gets no further receive, whatever its count (pausedTooLong). That
-//     covers a high maxReceiveCount, slow clients, and restarts that keep rule 1 from taking effect.
+//  1. In the last quarter of its retention, a pause counts as a receive. The queue cannot tell a bad message from an
+//     outage, so that begins only when the message has been pausing there for some time (patience).
+//  2. A long outage must not cost that time again for each message of a group. So pauses also count once no message has
+//     been deleted for three times as long.
+//  3. Shortly before it expires, a message that has paused gets no further receive, whatever its count (pausedTooLong).
+//     That covers a high maxReceiveCount, slow clients, and restarts that keep rule 1 from taking effect.
 //  4. No pause takes more than an eighth of the time that is left.
-//  5. The bad messages of a FIFO group use up their patience one after another, and deletes between them keep rule 2 from
-//     applying. So a group gets no more patience once that has cost it a sixteenth of the retention (groupDelay).
+//  5. The bad messages of a FIFO group use up their patience one after another, and deletes between them keep rule 2
+//     from applying. So a group gets no more patience once that has delayed it by a third of the time that is left
+//     (groupDelay). A fixed allowance would be too long after a late start, and each restart would renew it.
 //
 // A message behind another of its FIFO group has probably paused only because that one has failed. Such a pause never
 // counts, and does not make rule 3 apply.
@@ -34,30 +32,14 @@ type latePauses struct {
 	since map[int64]int64
 	// sinceDelete is the time of the first such pause after the last delete, or 0.
 	sinceDelete int64
-	// groups has the FIFO groups in which pauses have counted. Its obsolete entries were last removed at the time pruned.
+	// groups has the FIFO groups in which pauses have counted, for as long as they have messages.
 	groups map[Hash]groupDelay
-	pruned int64
 }
 
-// groupDelay is how long a FIFO group has waited for pauses to count. It is obsolete after a quarter of the retention.
+// groupDelay is how long a FIFO group has waited for pauses to count.
 type groupDelay struct {
 	total int64 // ms
 	at    int64 // when total last grew
-}
-
-func (d groupDelay) isObsolete(now, retention int64) bool { return now-d.at > retention/4 }
-
-// setGroupDelay stores a delay that has just grown.
-func (l *latePauses) setGroupDelay(group Hash, delay groupDelay, retention int64) {
-	if l.groups == nil {
-		l.groups = make(map[Hash]groupDelay)
-	}
-	l.groups[group] = delay
-
-	if now := delay.at; now-l.pruned >= maxPatience {
-		l.pruned = now
-		maps.DeleteFunc(l.groups, func(_ Hash, d groupDelay) bool { return d.isObsolete(now, retention) })
-	}
 }
 
 // expiryGuard applies the rules to one loaded message.
@@ -104,23 +86,29 @@ func (g expiryGuard) pauseCounts() bool {
 		return false
 	}
 
-	retention := m.cfg.Retention
-	patience := min(maxPatience, retention/32)
+	patience := min(maxPatience, m.cfg.Retention/32)
 	counts := m.now-since >= patience || m.now-m.late.sinceDelete >= 3*patience
 	if !m.cfg.FIFO {
 		return counts
 	}
 
 	group := m.groups.all[m.window.at(g.ref).group].hash
-	delay := m.late.groups[group]
-	if delay.isObsolete(m.now, retention) {
-		delay = groupDelay{}
-	}
-	counts = counts || delay.total >= retention/16
+	delay := g.shareOf(m.late.groups[group])
+	counts = counts || delay.total > g.timeLeft(m.now)/3
 	if counts && m.now-delay.at >= patience { // The messages of a batch have waited together.
-		m.late.setGroupDelay(group, groupDelay{total: delay.total + patience, at: m.now}, retention)
+		if m.late.groups == nil {
+			m.late.groups = make(map[Hash]groupDelay)
+		}
+		m.late.groups[group] = groupDelay{total: delay.total + patience, at: m.now}
 	}
 	return counts
+}
+
+// shareOf returns the part of its group's delay that has held the message up in the last quarter of its retention.
+func (g expiryGuard) shareOf(delay groupDelay) groupDelay {
+	quarterBegan := g.m.now + g.timeLeft(g.m.now) - g.m.cfg.Retention/4
+	delay.total = min(delay.total, max(delay.at-quarterBegan, 0))
+	return delay
 }
 
 func (g expiryGuard) followsInGroup() bool { return g.m.cfg.FIFO && g.m.waitsInGroup(g.ref) }

@@ -40,7 +40,7 @@ func TestShortOutageMakesNoDeadLetter(t *testing.T) {
 			p.now += age - minute
 			p.work(15*minute, 30*second, allFail)
 			if deleted := p.work(30*second, second, noneFails); deleted != 30 {
-				t.Errorf("at the age of %d ms: %d messages were processed, and %v are dead letters", age, deleted, p.dead)
+				t.Errorf("at the age of %d ms: %d messages were processed, dead letters: %v", age, deleted, p.dead)
 			}
 		})
 	}
@@ -174,7 +174,64 @@ func TestManyBadMessagesDoNotLetTheirGroupExpire(t *testing.T) {
 	}
 }
 
-func TestGroupHasPatienceEighteenTimesInARow(t *testing.T) {
+func TestBadMessagesDoNotLetTheirGroupExpireAfterALateStartOrRestarts(t *testing.T) {
+	for name, c := range map[string]struct{ timeLeft, restartEvery int64 }{
+		"the client starts late": {timeLeft: 5 * hour, restartEvery: day},
+		"frequent restarts":      {timeLeft: day, restartEvery: 4 * hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			const count, bad = 900, 300
+			p := newPauser(t, lease.Config{FIFO: true, Retention: defaultRetention, MaxReceives: 1})
+			p.send(count, "g")
+			fails := func(offset int64) bool { return offset < count && offset%(count/bad) == 0 }
+
+			p.now += defaultRetention - c.timeLeft
+			deleted := 0
+			for elapsed := 30 * minute; elapsed <= c.timeLeft; elapsed += 30 * minute {
+				deleted += p.work(30*minute, 15*second, fails)
+				if elapsed%c.restartEvery == 0 {
+					p.restart(0)
+				}
+			}
+			if len(p.dead) != bad || deleted != count-bad {
+				t.Errorf("%d dead letters and %d processed messages, so %d have expired",
+					len(p.dead), deleted, count-len(p.dead)-deleted)
+			}
+		})
+	}
+}
+
+// Each of these bad messages waits for its own last quarter, so their delays do not add up.
+func TestOccasionalBadMessagesLeaveTheirGroupItsPatience(t *testing.T) {
+	const count, interval = 30, 2 * hour
+	p := newPauser(t, lease.Config{FIFO: true, Retention: defaultRetention, MaxReceives: 1})
+	start := p.now
+	for i := range int64(count) {
+		p.now = start + i*interval
+		p.send(2, "g")
+	}
+	failFor := func(minutes int) {
+		for range minutes {
+			p.pause(second, p.receive(1)...)
+			p.now += minute
+		}
+	}
+
+	var bad []int64
+	for i := range int64(count) {
+		p.now = start + i*interval + 3*day
+		failFor(22)
+		bad = append(bad, 2*i)
+		p.wantDead(bad...)
+
+		failFor(15) // The healthy message meets a short outage.
+		p.wantDead(bad...)
+		p.delete(p.receive(1)[0])
+	}
+}
+
+// After 17 batches, the group has waited for 340 minutes. That is a third of the time left during the next batch.
+func TestGroupHasPatienceSeventeenTimesInARow(t *testing.T) {
 	p := newPauser(t, lease.Config{FIFO: true, Retention: defaultRetention, MaxReceives: 1})
 	// minutesForBatch lets two messages fail until they are dead letters, and then deletes a third.
 	minutesForBatch := func() (minutes int) {
@@ -190,54 +247,45 @@ func TestGroupHasPatienceEighteenTimesInARow(t *testing.T) {
 		p.send(20*3, "g")
 		p.now += 3 * day
 		for i := range 20 {
-			if minutes := minutesForBatch(); (minutes > 20) != (i < 18) {
+			if minutes := minutesForBatch(); (minutes > 20) != (i < 17) {
 				t.Fatalf("batch %d has taken %d minutes", i+1, minutes)
 			}
 		}
 	}
 }
 
-func TestDelaysOfGroupsAreForgotten(t *testing.T) {
+func TestDelayOfAGroupIsForgottenWithItsLastMessage(t *testing.T) {
 	p := newPauser(t, lease.Config{FIFO: true, Retention: defaultRetention, MaxReceives: 1})
-	fail := func(wantGroups int) {
+	wantGroups := func(want int) {
 		t.Helper()
-		p.work(22*minute, minute, allFail)
-		if messages, groups := p.m.LatePauses(); messages != 0 || groups != wantGroups {
-			t.Fatalf("%d messages and %d groups are on record, want 0 and %d", messages, groups, wantGroups)
-		}
-	}
-
-	p.send(5, "")
-	p.now += 3 * day
-	fail(5)
-	p.send(1, "")
-	p.now += 3 * day
-	fail(1)
-}
-
-// The search for obsolete delays scans all groups, so it must not run at each pause.
-func TestDelaysOfGroupsAreNotPrunedAtEachPause(t *testing.T) {
-	p := newPauser(t, lease.Config{FIFO: true, Retention: 32 * minute, MaxReceives: 1})
-	for _, want := range []int{1, 2, 1} {
-		p.step(lease.Input{Kind: lease.Load, Message: lease.Message{
-			Offset: p.m.Cursor(), WriteTime: p.now, SentTime: p.now - 24*minute, Group: hash(fmt.Sprint(p.now)),
-		}})
-		p.work(12*minute, 30*second, allFail)
 		if _, groups := p.m.LatePauses(); groups != want {
 			t.Fatalf("%d groups are on record, want %d", groups, want)
 		}
 	}
+
+	p.send(5, "")
+	p.send(2, "g")
+	p.now += 3 * day
+	p.work(22*minute, minute, allFail)
+	wantGroups(1)
+	p.work(minute, minute, noneFails)
+	wantGroups(0)
 }
 
 func TestEmptyQueueFreesItsLatePauses(t *testing.T) {
-	const count = 5000
-	p := newPauser(t, lease.Config{Retention: defaultRetention, MaxReceives: 1})
-	p.send(count, "")
-	p.now += 3 * day
-	p.pause(second, p.receive(count)...)
-	p.step(lease.Input{Kind: lease.Purge, Upto: count})
-	p.step(lease.Input{Kind: lease.Tick})
-	if p.m.KeepsLatePauses() {
-		t.Error("the table is still allocated")
-	}
+	forEachKind(t, func(t *testing.T, fifo bool) {
+		const count = 2000
+		p := newPauser(t, lease.Config{FIFO: fifo, Retention: defaultRetention, MaxReceives: 2})
+		p.send(count, "")
+		p.now += 3 * day
+		for range 2 { // The second pauses count.
+			p.pause(second, p.receive(count)...)
+			p.now += 20 * minute
+		}
+		p.step(lease.Input{Kind: lease.Purge, Upto: count})
+		p.step(lease.Input{Kind: lease.Tick})
+		if p.m.KeepsLatePauses() {
+			t.Error("a table is still allocated")
+		}
+	})
 }

@@ -70,12 +70,22 @@ func (p *pauser) receive(maxMessages int) []lease.Delivery {
 	return p.step(lease.Input{Kind: lease.Receive, Max: maxMessages, Visibility: hour}).Deliveries
 }
 
+// pauseOf returns the input that pauses a delivered message for at most longest ms.
+func pauseOf(d lease.Delivery, longest int64) lease.Input {
+	return lease.Input{
+		Kind:       lease.Undo,
+		Offset:     d.Offset,
+		Attempt:    d.Receives,
+		Received:   d.Received,
+		Visibility: longest,
+	}
+}
+
 func (p *pauser) pause(longest int64, messages ...lease.Delivery) {
 	p.t.Helper()
 	p.now++
 	for _, d := range messages {
-		in := lease.Input{Kind: lease.Undo, Offset: d.Offset, Attempt: d.Receives, Received: d.Received, Visibility: longest}
-		if got := p.step(in).Outcome; got != lease.Done {
+		if got := p.step(pauseOf(d, longest)).Outcome; got != lease.Done {
 			p.t.Fatalf("the pause of %+v has the outcome %s", d, outcome(got))
 		}
 	}

@@ -199,6 +199,7 @@ func (d *driver) step(t *rapid.T, in lease.Input) {
 	effects := d.m.Step(d.now, in)
 	d.journal = d.m.TakeOps(d.journal)
 	d.follow(t, effects, in, want, again)
+	d.followWaits(t, in)
 	if in.Kind == lease.Receive || in.Kind == lease.Tick {
 		// A move exposes expired messages to the retention pointer, and one more Tick removes them.
 		if at, ok := d.m.NextTimer(); ok && at <= d.now {
