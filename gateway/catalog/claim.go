@@ -18,8 +18,9 @@ import (
 var (
 	// ErrOnlyConsumer is the ErrNotFound of a name whose topic and consumer exist.
 	ErrOnlyConsumer = fmt.Errorf("%w: %w", ErrNotFound, api.Errorf(api.QueueDoesNotExist,
-		"The specified queue does not exist, but its topic has a consumer of this name. To make a queue of that consumer, "+
-			"call CreateQueue or declare the queue. If another application reads with it, use 'sqsgate readers' instead."))
+		"The specified queue does not exist, but its topic has a consumer of this name. "+
+			"To make a queue of that consumer, call CreateQueue or declare the queue. "+
+			"If another application reads with it, use 'sqsgate readers' instead."))
 
 	errReadersConsumer = api.Errorf(api.InvalidParameterValue,
 		"The consumer belongs to a topicclient reader, which would lose its messages to the queue. "+
@@ -28,7 +29,9 @@ var (
 
 // createOnConsumer creates a queue whose non-default consumer is already on the topic t. The create record r also binds
 // the queue, because the rollback of an unbound one would drop the consumer.
-func (c *creator) createOnConsumer(ctx context.Context, want *wantedQueue, r replica.Record, t *Ydb_Topic.DescribeTopicResult) (e replica.Entry, err error) {
+func (c *creator) createOnConsumer(
+	ctx context.Context, want *wantedQueue, r replica.Record, t *Ydb_Topic.DescribeTopicResult,
+) (e replica.Entry, err error) {
 	switch consumer := ydb.ConsumerOf(t, want.consumer); {
 	case ydb.Shared(consumer):
 		return e, &SharedConsumerError{Topic: want.topic, Consumer: want.consumer}
@@ -60,11 +63,21 @@ func (c *creator) createOnConsumer(ctx context.Context, want *wantedQueue, r rep
 }
 
 // prepareConsumer makes the existing topic t and its consumer fit the queue that the record r is about to create.
-func (c *creator) prepareConsumer(ctx context.Context, want *wantedQueue, r *replica.Record, t *Ydb_Topic.DescribeTopicResult) (err error) {
+func (c *creator) prepareConsumer(
+	ctx context.Context, want *wantedQueue, r *replica.Record, t *Ydb_Topic.DescribeTopicResult,
+) (err error) {
 	e := replica.Entry{
-		Name: r.Name, Topic: want.topic, Consumer: want.consumer, TopicCreated: r.TopicCreated, Incarnation: r.Incarnation,
-		FIFO: r.FIFO, FlatJournal: true, IDSalt: r.IDSalt, Changefeed: r.Changefeed, Attributes: r.Set,
-		Origin: r.Origin,
+		Name:         r.Name,
+		Topic:        want.topic,
+		Consumer:     want.consumer,
+		TopicCreated: r.TopicCreated,
+		Incarnation:  r.Incarnation,
+		FIFO:         r.FIFO,
+		FlatJournal:  true,
+		IDSalt:       r.IDSalt,
+		Changefeed:   r.Changefeed,
+		Attributes:   r.Set,
+		Origin:       r.Origin,
 	}
 
 	// The queue's mark must not have to wait for the consumer's start time.
@@ -105,7 +118,9 @@ func originIf(added bool, e *replica.Entry) replica.Origin {
 
 // claim records that the consumer of e on the topic t is the queue's and has this origin, and marks it. It returns
 // ErrNotFound if the queue has left the catalog.
-func (c *creator) claim(ctx context.Context, e *replica.Entry, t *Ydb_Topic.DescribeTopicResult, origin replica.Origin) error {
+func (c *creator) claim(
+	ctx context.Context, e *replica.Entry, t *Ydb_Topic.DescribeTopicResult, origin replica.Origin,
+) error {
 	// A claim would rule out a consumer with a current reader's mark, so it waits until the queue's mark hides that.
 	consumer := ydb.ConsumerOf(t, e.Consumer)
 	awaitsMark := ydb.AddedByReader(consumer) && !ydb.HasTimedReaderMark(consumer)

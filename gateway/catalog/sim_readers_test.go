@@ -143,8 +143,9 @@ func (r *simReaders) alter(req *Ydb_Topic.AlterTopicRequest) {
 func (g *simGateway) checkSparesReader(req *Ydb_Topic.AlterTopicRequest) {
 	_, hasReader := g.w.readers.Load(req.GetPath())
 	isReader := func(c *Ydb_Topic.AlterConsumer) bool { return c.GetName() == simReader }
-	changes := slices.Contains(req.GetDropConsumers(), simReader) || slices.ContainsFunc(req.GetAlterConsumers(), isReader)
-	if hasReader && changes {
+	drops := slices.Contains(req.GetDropConsumers(), simReader)
+	alters := slices.ContainsFunc(req.GetAlterConsumers(), isReader)
+	if hasReader && (drops || alters) {
 		g.w.t.Errorf("%s changes a reader's consumer: %v", g.name, req)
 	}
 }
