@@ -49,6 +49,15 @@ func (c *Catalog) CreateWithoutSalt(ctx context.Context, name, topicID string, f
 	return err
 }
 
+// CreateWithoutOrigin stores a queue on an existing consumer, as release 0.23 did.
+func (c *Catalog) CreateWithoutOrigin(ctx context.Context, name, topicID string) error {
+	_, err := c.log.Append(ctx, replica.Record{
+		Op: replica.OpCreate, Name: name, Incarnation: newIncarnation(), Time: c.ServerTime().Unix(),
+		OwnJournal: true, FlatJournal: true, Foreign: true, Bound: true, Claimed: true, TopicCreated: topicID,
+	})
+	return err
+}
+
 // RecordSettingsAt stores the settings with a format level, or with none if it is 0, as another release would.
 func (c *Catalog) RecordSettingsAt(ctx context.Context, level format.Level) error {
 	settings := c.names.Deployment()

@@ -10,13 +10,22 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"golang.org/x/sync/errgroup"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog/internal/replica"
 	"sqsgate/internal/ydb"
+)
+
+const (
+	// settleWorkers is how many queues a scan settles at a time. Their records share the writes to the log.
+	settleWorkers = 16
+	// settleTime is for how long a scan begins to settle further queues. Its other steps wait meanwhile.
+	settleTime = 5 * time.Second
 )
 
 // isUnsettled reports whether e is a queue whose Origin is not stored, or which may still share a reader's consumer.
@@ -63,7 +72,8 @@ func (o *ownership) originOf(ctx context.Context, e *replica.Entry, c *Ydb_Topic
 	return replica.Found, nil
 }
 
-// settleLookedUp checks each unsettled queue once in every keepCheckInterval.
+// settleLookedUp checks each unsettled queue once in every keepCheckInterval. It leaves to the next scan the
+// queues that it does not reach within settleTime.
 func (w *scanner) settleLookedUp(ctx context.Context) (failed []error) {
 	maps.DeleteFunc(w.settled, func(_ uint64, at time.Time) bool { return time.Since(at) >= keepCheckInterval })
 	var due []replica.Entry
@@ -75,15 +85,29 @@ func (w *scanner) settleLookedUp(ctx context.Context) (failed []error) {
 		}
 	})
 
-	// While the log accepts no writes, a record would only hold the lock that DeleteQueue needs to free space.
-	for i := 0; i < len(due) && ctx.Err() == nil && w.log.Writable() == nil; i++ {
+	var mu sync.Mutex // guards w.settled and failed
+	var workers errgroup.Group
+	workers.SetLimit(settleWorkers)
+	began := time.Now()
+	for i := range due {
 		e := &due[i]
-		err := w.locked(ctx, e.Name, func(ctx context.Context) error { return w.settle(ctx, e) })
-		if err == nil || rejected(err) || ydb.Denied(err) {
-			w.settled[e.Incarnation] = time.Now()
-		}
-		failed = add(failed, err)
+		workers.Go(func() error {
+			// While the log accepts no writes, a record would only hold the lock that DeleteQueue needs to free space.
+			if ctx.Err() != nil || time.Since(began) >= settleTime || w.log.Writable() != nil {
+				return nil
+			}
+			err := w.locked(ctx, e.Name, func(ctx context.Context) error { return w.settle(ctx, e) })
+
+			mu.Lock()
+			defer mu.Unlock()
+			if err == nil || rejected(err) || ydb.Denied(err) {
+				w.settled[e.Incarnation] = time.Now()
+			}
+			failed = add(failed, err)
+			return nil
+		})
 	}
+	_ = workers.Wait() // The workers' errors are in failed.
 	return failed
 }
 

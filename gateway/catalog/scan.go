@@ -34,7 +34,7 @@ const (
 )
 
 // scanner finds topics that were created or dropped externally, and completes the work that any gateway has left
-// unfinished. Only its own goroutine uses it.
+// unfinished. Only its own goroutine uses it, apart from the workers of settleLookedUp.
 type scanner struct {
 	log       *replica.Log
 	server    *scheme.Client

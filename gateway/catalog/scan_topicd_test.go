@@ -2,6 +2,7 @@ package catalog_test
 
 import (
 	"bytes"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -79,6 +80,58 @@ func TestOtherApplicationsObjectsStopNoScan(t *testing.T) {
 			})
 		})
 	}
+}
+
+// After an upgrade, a scan stores the origin of each named consumer. That takes several round trips for each queue.
+func TestManyQueuesWithoutAnOriginDelayNoScan(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const topics = 128
+		s := newServer(t)
+		earlier, stop := s.gateway(nil)
+		var queues []string
+		for i := range topics {
+			topic := fmt.Sprint("old", i)
+			s.createTopic("/local/"+topic, "a")
+			id := ydb.TopicID(s.describe("/local/" + topic).GetSelf())
+			queues = append(queues, topic+"@a")
+			if err := earlier.CreateWithoutOrigin(s.ctx(), topic+"@a", id); err != nil {
+				t.Fatal(err)
+			}
+		}
+		stop()
+
+		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			isMark := p.Method == "AlterTopic" && p.Direction == topicd.FromClient
+			if isMark && strings.HasPrefix(p.Path, "/local/old") {
+				return topicd.Fault{Delay: 3 * time.Second}
+			}
+			return topicd.Fault{}
+		})
+		var log bytes.Buffer
+		gateway, stop := s.gateway(func(o *catalog.Options) {
+			scanOften(o)
+			o.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		})
+		s.createTopic("/local/external", consumer)
+
+		testcheck.Sleep(15 * time.Second)
+		if got := gateway.List("external", "", 10); len(got) != 1 {
+			t.Error("no scan has found the new topic")
+		}
+
+		testcheck.Sleep(time.Minute)
+		unsettled := slices.DeleteFunc(queues, func(name string) bool {
+			e, _ := gateway.Entry(name)
+			return e.Origin != ""
+		})
+		if len(unsettled) > 0 {
+			t.Errorf("%d of %d queues have no origin yet", len(unsettled), topics)
+		}
+		stop()
+		if strings.Contains(log.String(), "topic scan failed") {
+			t.Errorf("log:\n%s", &log)
+		}
+	})
 }
 
 func TestScanWithoutAListingFinishesDeletions(t *testing.T) {
