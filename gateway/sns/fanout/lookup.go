@@ -6,18 +6,14 @@ import (
 	"fmt"
 )
 
-var (
-	// ErrNotCreated means that a queue does not exist, but somebody may expect it to: its consumer exists, or any
-	// request would add that. Its messages can wait until it is created, or until they expire.
-	ErrNotCreated = errors.New("it does not exist, but its YDB topic does; create or declare the queue")
-	// ErrOnDemand is the ErrNotCreated of a queue that any request would create.
-	ErrOnDemand = fmt.Errorf("%w", ErrNotCreated)
-)
+// ErrNotCreated means that a queue does not exist, but somebody may expect it to: its consumer exists, or any request
+// would add that. Unless a dead-letter queue takes its messages, they wait until it is created, or until they expire.
+var ErrNotCreated = errors.New("it does not exist, but its YDB topic does; create or declare the queue")
 
 // miss records a check that did not find a queue.
 type miss struct {
-	below int64 // how far the SNS partition had been read when the check began
-	err   error // an ErrNotCreated, or nil
+	below      int64 // how far the SNS partition had been read when the check began
+	notCreated bool  // the check returned ErrNotCreated
 }
 
 // unknownQueueError names a queue that must be looked up, with delivery.resolve, before the next message can be handled.
@@ -53,7 +49,8 @@ func (d *delivery) resolve(ctx context.Context, name string, head func() int64) 
 	var covered int64
 	urgent := d.settings.DeadLetters != ""
 	t, err := d.queues.Recheck(ctx, name, urgent, func() { covered = head() })
-	if err != nil && !errors.Is(err, ErrNotCreated) {
+	notCreated := errors.Is(err, ErrNotCreated)
+	if err != nil && !notCreated {
 		return fmt.Errorf("looking up queue %s: %w", name, err)
 	}
 	d.targets[name] = t
@@ -64,7 +61,7 @@ func (d *delivery) resolve(ctx context.Context, name string, head func() int64) 
 	if len(d.misses) > keptTargets || d.misses == nil { // Drop the entries of former dead-letter queues.
 		d.misses = make(map[string]miss, 1)
 	}
-	d.misses[name] = miss{below: covered, err: err}
+	d.misses[name] = miss{below: covered, notCreated: notCreated}
 	return nil
 }
 
@@ -73,32 +70,34 @@ func (d *delivery) missedAfter(name string, p *Publication) bool {
 	return p.Offset < d.misses[name].below
 }
 
-// awaitQueue returns an ErrNotCreated if the message p, which is about to be dropped for a reason, must wait for its
-// queue or dead-letter queue instead. If the dead-letter queue denies it meanwhile, the error is a *deniedError. A
-// removal does not wait for that, but any change of a queue or a policy withdraws it at once.
-func (d *delivery) awaitQueue(p *Publication, reason error) error {
-	// If one of the two queues has rejected this message, it may take the later ones. Those do not wait for a name that
-	// is only a consumer, which may never become a queue.
-	awaited := ErrNotCreated
-	if !errors.Is(reason, errNoQueue) || d.rejected[p.Offset].deadLetters != nil {
-		awaited = ErrOnDemand
-	}
-
+// awaitQueue returns an error if a message that is about to be dropped must wait for its queue or dead-letter queue
+// instead.
+func (d *delivery) awaitQueue() error {
 	for _, name := range []string{d.settings.Queue, d.settings.DeadLetters} {
-		if to, known := d.targets[name]; !known || to != nil || !errors.Is(d.misses[name].err, awaited) {
-			continue
+		if to, known := d.targets[name]; known && to == nil && d.misses[name].notCreated {
+			delete(d.misses, name) // The next attempt checks the name again.
+			return d.notCreatedError(name)
 		}
-		delete(d.misses, name) // The next attempt checks the name again.
-		if name != d.settings.Queue {
-			return fmt.Errorf("the messages wait for queue %s: %w, or remove the RedrivePolicy", name, ErrNotCreated)
-		}
-		err := fmt.Errorf("the messages wait for queue %s: %w, or unsubscribe", name, ErrNotCreated)
-		if deadLetters := d.targets[d.settings.DeadLetters]; deadLetters.denies() {
-			return &deniedError{Access: deadLetters.Access, missingQueue: err}
-		}
-		return err
 	}
 	return nil
+}
+
+// notCreatedError returns the ErrNotCreated for a queue, with its remedies. If the dead-letter queue denies the message
+// meanwhile, it returns a *deniedError. A removal does not wait for that, but any change of a queue or a policy
+// withdraws it at once.
+func (d *delivery) notCreatedError(name string) error {
+	waitsFor := func(remedy string) error {
+		return fmt.Errorf("the messages wait for queue %s: %w, or %s", name, ErrNotCreated, remedy)
+	}
+
+	deadLetters := d.targets[d.settings.DeadLetters]
+	switch {
+	case deadLetters.denies():
+		return &deniedError{Access: deadLetters.Access, missingQueue: waitsFor("unsubscribe")}
+	case name == d.settings.Queue && deadLetters == nil:
+		return waitsFor("unsubscribe")
+	}
+	return waitsFor("remove the RedrivePolicy") // A removal fails while one of the two queues exists.
 }
 
 // headOffset returns the next offset to read from the partition.

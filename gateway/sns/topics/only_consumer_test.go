@@ -231,51 +231,61 @@ func publishRejected(s *teststack.Stack, deadLetters string) string {
 	return teststack.TopicARNPrefix + "t:" + sub.ID
 }
 
-func TestDeadLetterQueueThatIsOnlyAConsumerDoesNotHoldBackTheQueue(t *testing.T) {
-	t.Parallel()
-	for _, opts := range []teststack.Options{{}, {Catalog: teststack.AutoCreateConsumers}} {
-		runWithConsumer(t, opts, func(t *testing.T, s *teststack.Stack) {
-			publishRejected(s, onlyConsumer)
-			s.WantDrained("q", "follows")
-			s.WantDeliveries("t", "q", 1, 0, 0, 1)
-			if got := s.ReadRecords("/local/orders", 0); len(got) > 0 {
-				t.Errorf("the other application's topic has got %d records", len(got))
-			}
-		})
+// wantRemovalToFail checks that Unsubscribe does not discard the messages that wait.
+func wantRemovalToFail(s *teststack.Stack, arn string) {
+	s.T.Helper()
+	got := s.DoSNS(s.SNSRequest("Unsubscribe", "SubscriptionArn", arn))
+	if got.Text("Code") != "ServiceUnavailable" {
+		s.T.Fatalf("Unsubscribe returns %+v", got)
 	}
 }
 
 func TestRemovalKeepsTheMessagesThatWaitForADeadLetterQueue(t *testing.T) {
 	t.Parallel()
-	const deadLetters = "orders@dead"
-	for name, end := range map[string]func(s *teststack.Stack, arn string){
-		"queue is created": func(s *teststack.Stack, _ string) { s.CreateQueue(deadLetters, nil) },
-		"policy is removed": func(s *teststack.Stack, arn string) {
-			s.CallSNS("SetSubscriptionAttributes", "SubscriptionArn", arn, "AttributeName", "RedrivePolicy")
-		},
+	autoCreating := teststack.Options{Catalog: teststack.AutoCreateConsumers}
+	for name, c := range map[string]struct {
+		opts          teststack.Options
+		deadLetters   string
+		removesPolicy bool
+	}{
+		"consumer becomes a queue":      {deadLetters: onlyConsumer},
+		"policy is removed":             {deadLetters: onlyConsumer, removesPolicy: true},
+		"auto-creation, kept consumer":  {opts: autoCreating, deadLetters: onlyConsumer},
+		"auto-creation, without one":    {opts: autoCreating, deadLetters: "orders@dead"},
+		"auto-creation, removed policy": {opts: autoCreating, deadLetters: "orders@dead", removesPolicy: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			opts := teststack.Options{Catalog: teststack.AutoCreateConsumers}
-			runWithConsumer(t, opts, func(t *testing.T, s *teststack.Stack) {
-				arn := publishRejected(s, deadLetters)
-				wantLastError(s, "q", "wait for queue "+deadLetters)
-				got := s.DoSNS(s.SNSRequest("Unsubscribe", "SubscriptionArn", arn))
-				if got.Text("Code") != "ServiceUnavailable" {
-					t.Fatalf("Unsubscribe returns %+v", got)
-				}
+			runWithConsumer(t, c.opts, func(_ *testing.T, s *teststack.Stack) {
+				arn := publishRejected(s, c.deadLetters)
+				wantLastError(s, "q", "wait for queue "+c.deadLetters)
+				wantLastError(s, "q", "or remove the RedrivePolicy")
+				wantRemovalToFail(s, arn)
 
-				end(s, arn)
+				if c.removesPolicy {
+					s.CallSNS("SetSubscriptionAttributes", "SubscriptionArn", arn, "AttributeName", "RedrivePolicy")
+				} else {
+					s.CreateQueue(c.deadLetters, nil)
+				}
 				s.CallSNS("Unsubscribe", "SubscriptionArn", arn)
 				s.WantDrained("q", "follows")
-				if slices.Contains(s.QueueNames(), deadLetters) {
-					s.WantDrained(deadLetters, "rejected")
+				if !c.removesPolicy {
+					s.WantDrained(c.deadLetters, "rejected")
 				}
 			})
 		})
 	}
 }
 
-func TestMessageThatTheDeadLetterQueueRejectsDoesNotWaitForAConsumer(t *testing.T) {
+func TestSubscriptionThatWaitsForADeadLetterQueueCanBeRemovedAfterItsQueue(t *testing.T) {
+	t.Parallel()
+	runWithConsumer(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		arn := publishRejected(s, onlyConsumer)
+		s.Call("DeleteQueue", object{"QueueUrl": "q"})
+		s.CallSNS("Unsubscribe", "SubscriptionArn", arn)
+	})
+}
+
+func TestMessageThatTheDeadLetterQueueRejectsWaitsForItsQueue(t *testing.T) {
 	t.Parallel()
 	runWithConsumer(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
 		topic := s.CreateSNSTopic("t", nil)
@@ -289,8 +299,13 @@ func TestMessageThatTheDeadLetterQueueRejectsDoesNotWaitForAConsumer(t *testing.
 		s.Publish(topic, "follows")
 		testcheck.Elapse(time.Minute)
 
-		s.CallSNS("Unsubscribe", "SubscriptionArn", teststack.TopicARNPrefix+"t:"+sub.ID)
-		s.WantDrained("dead", "follows")
+		arn := teststack.TopicARNPrefix + "t:" + sub.ID
+		wantLastError(s, onlyConsumer, "or remove the RedrivePolicy")
+		wantRemovalToFail(s, arn)
+
+		s.CreateQueue(onlyConsumer, nil)
+		s.CallSNS("Unsubscribe", "SubscriptionArn", arn)
+		s.WantDrained(onlyConsumer, "rejected", "follows")
 	})
 }
 

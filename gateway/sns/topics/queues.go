@@ -87,9 +87,13 @@ func (c *queues) find(ctx context.Context, name string) (*fanout.Target, error) 
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	q, err := c.catalog.SNS().Target(ctx, name)
+	if errors.Is(err, catalog.ErrOnlyConsumer) || errors.Is(err, catalog.ErrOnDemand) {
+		c.noteAbsent(name)
+		return nil, fanout.ErrNotCreated
+	}
 	if isNoQueue(err) {
 		c.noteAbsent(name)
-		return nil, notCreated(err)
+		return nil, nil
 	}
 	if err != nil {
 		return nil, err
@@ -111,17 +115,6 @@ func (c *queues) find(ctx context.Context, name string) (*fanout.Target, error) 
 // isNoQueue reports whether an error of catalog.SNS.Target means that the queue does not exist.
 func isNoQueue(err error) bool {
 	return errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrInvalidName) || errors.Is(err, catalog.ErrRejected)
-}
-
-// notCreated converts the error of a missing queue to a fanout.ErrNotCreated. It returns nil if that does not apply.
-func notCreated(err error) error {
-	switch {
-	case errors.Is(err, catalog.ErrOnDemand):
-		return fanout.ErrOnDemand
-	case errors.Is(err, catalog.ErrOnlyConsumer):
-		return fanout.ErrNotCreated
-	}
-	return nil
 }
 
 // wasAbsent reports whether a queue was found missing within the last absentFor.
