@@ -20,6 +20,9 @@ var (
 	sharingTopics = []string{"t", "u"}
 )
 
+// deniedRetryPeriod is how long a subscription retries a denied message before it turns to its dead-letter queue.
+const deniedRetryPeriod = 20 * time.Second
+
 // result is the outcome of a call.
 type result struct {
 	ok, denied bool
@@ -59,6 +62,14 @@ func (w *sharingRun) callSQS(a *actor, action string, params object) result {
 
 func (w *sharingRun) callSNS(a *actor, action string, params ...string) result {
 	got := w.stack.DoSNS(snsAs(w.stack, a.name, action, params...))
+	// DeleteTopic waits for denied messages to reach their dead-letter queue, which can take longer than one request.
+	if action == "DeleteTopic" && w.appliesDenies && got.Status == http.StatusServiceUnavailable {
+		w.note("%s repeats DeleteTopic", a.name)
+		testcheck.Elapse(deniedRetryPeriod)
+		w.observe() // The oracle can explain the dead letters only while their source exists.
+		got = w.stack.DoSNS(snsAs(w.stack, a.name, action, params...))
+	}
+
 	res := w.resultOf(got.Status, a, action, params)
 	res.arn = got.Text("SubscriptionArn")
 	return res
