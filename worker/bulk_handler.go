@@ -17,11 +17,11 @@ import (
 //
 // A call fails if it panics, exceeds Options.HandlerTimeout or returns the wrong number of outcomes.
 // It then deletes nothing. The Worker logs the failure, and calls the handler again with each tenth of
-// the batch, and so on. That uses up no attempts. Only a message that fails alone counts as [Unfinished].
-// These calls are made one after another, and the messages are deleted after the last, so make a failing call fail quickly.
+// the batch in turn, and so on. That uses up no attempts. Only a message that fails alone counts as [Unfinished].
 //
-// [Wait] divides a batch too, except in an outage, and only a message that gets it alone is paused. Messages that
-// have paused share no batch with new ones. After the time limit, one Wait applies to the whole batch.
+// [Wait] divides a batch too, except in an outage, and only a message that gets it alone is paused. Those parts run at
+// the same time, in about half of the handlers, and each is deleted as soon as it has succeeded. Messages that have
+// paused share no batch with new ones. After the time limit, one Wait applies to the whole batch.
 // [Retry] and [RetryAfter] divide nothing, so return them only for the messages that are at fault.
 //
 // A crash leaves no chance to divide a batch. So a new Worker begins with small batches of messages that were
@@ -34,97 +34,44 @@ type BulkHandler func(ctx context.Context, batch []Message) []Outcome
 // times out would hold up the others for eleven time limits instead of four.
 const failedBatchParts = 10
 
-// handle gives outcomes to the batch of j. It divides a shared call that fails, until ctx ends.
+// partSize returns the size of the parts into which a number of failed messages is divided.
+func partSize(messages int) int { return (messages + failedBatchParts - 1) / failedBatchParts }
+
+// handle gives outcomes to the messages of j. It divides a shared call that gives none, until ctx ends.
+// Wait is an outcome: the parts that follow it are jobs of their own (kept.go).
 func (w *Worker) handle(ctx context.Context, j *job) {
-	stopped := stoppedGroups{}
-	parts := [][]*delivery{slices.Clone(j.batch)}
-	for len(parts) > 0 {
-		part := slices.DeleteFunc(parts[0], stopped.includes)
-		parts = parts[1:]
-		if len(part) == 0 {
+	stoppedGroups := map[string]bool{}
+	inStoppedGroup := func(d *delivery) bool { return stoppedGroups[d.message.GroupID] }
+
+	pending := [][]*delivery{slices.Clone(j.batch)}
+	for len(pending) > 0 {
+		batch := slices.DeleteFunc(pending[0], inStoppedGroup)
+		pending = pending[1:]
+		if len(batch) == 0 {
 			continue
 		}
 
-		failed := w.callPart(ctx, j, part)
-		if len(failed) < len(part) {
-			stopped.add(part)
-		}
-		parts = append(tenths(failed), parts...)
-		if len(parts) == 0 {
-			return
+		isValid := w.call(ctx, batch)
+		w.noteCall(ctx, j, batch)
+		if isValid || !w.isShared(batch) {
+			for _, d := range batch {
+				if d.queue.fifo && !d.outcome.deletes() {
+					stoppedGroups[d.message.GroupID] = true
+				}
+			}
+		} else {
+			parts := slices.Collect(slices.Chunk(batch, partSize(len(batch))))
+			pending = append(parts, pending...)
 		}
 
-		if slices.ContainsFunc(part, (*delivery).waits) && !w.dividesAfterWait() {
-			markUntried(slices.Concat(parts...))
-			return
-		}
-		if !w.restartTimeLimit(ctx, j) {
+		if len(pending) > 0 && !w.restartTimeLimit(ctx, j) {
 			return
 		}
 	}
-}
-
-// callPart makes one call of the handler of j, and returns the messages that need a smaller one.
-func (w *Worker) callPart(ctx context.Context, j *job, part []*delivery) (failed []*delivery) {
-	valid := w.call(ctx, part)
-	waiting := waitingIn(part)
-	w.noteCall(ctx, j, part, waiting)
-
-	switch {
-	case !w.isShared(part):
-		return nil
-	case !valid:
-		return part
-	}
-	markUntried(waiting)
-	return waiting
 }
 
 // isShared reports whether any of several messages can be what fails a call with batch.
 func (w *Worker) isShared(batch []*delivery) bool { return w.shape.pools && len(batch) > 1 }
-
-// dividesAfterWait reports whether smaller calls are worth making now. In an outage, they would all fail.
-func (w *Worker) dividesAfterWait() bool { return w.outageEnd() == nil && !w.receivesEnded.Load() }
-
-// tenths divides batch into at most failedBatchParts parts.
-func tenths(batch []*delivery) [][]*delivery {
-	size := (len(batch) + failedBatchParts - 1) / failedBatchParts
-	return slices.Collect(slices.Chunk(batch, max(size, 1)))
-}
-
-// stoppedGroups has, for each FIFO group whose later messages must be skipped, the outcome that has stopped it.
-type stoppedGroups map[string]Outcome
-
-func (s stoppedGroups) includes(d *delivery) bool {
-	_, ok := s[d.message.GroupID]
-	return ok
-}
-
-// add stops the groups in which a call has left a message of batch in the queue.
-func (s stoppedGroups) add(batch []*delivery) {
-	for _, d := range batch {
-		if d.queue.fifo && !d.outcome.deletes() && d.outcome != untried() && !s.includes(d) {
-			s[d.message.GroupID] = d.outcome
-		}
-	}
-}
-
-// waitingIn returns the messages of a call that must wait. In a FIFO group, the first one that is not deleted decides
-// for its successors too.
-func waitingIn(batch []*delivery) (waiting []*delivery) {
-	stopped := stoppedGroups{}
-	for i, d := range batch {
-		stopped.add(batch[i : i+1])
-		outcome, ok := stopped[d.message.GroupID]
-		if !ok {
-			outcome = d.outcome
-		}
-		if outcome.kind == kindWait {
-			waiting = append(waiting, d)
-		}
-	}
-	return waiting
-}
 
 func (w *Worker) callBulk(ctx context.Context, batch []*delivery) bool {
 	messages := messagesOf(batch)

@@ -12,7 +12,8 @@ const (
 	waitLogInterval = 10 * time.Second
 	// maxRemembered limits the messages whose failures a Worker remembers. It does not name the others.
 	maxRemembered = 10_000
-	// rememberTime is how long a Worker remembers a message after its last failure. It does not learn of a success elsewhere.
+	// rememberTime is how long a Worker remembers a message after its last failure. It does not learn of a success
+	// in another Worker.
 	rememberTime = 10 * time.Minute
 )
 
@@ -44,13 +45,16 @@ func (w *Worker) nameIfFailingLocked(ctx context.Context, d *delivery) {
 	if !f.named && w.failing.succeeded.After(f.first) {
 		f.named = true
 		w.metrics.failing.Inc()
-		w.log.LogAttrs(ctx, slog.LevelWarn, "message fails while others succeed", slog.String("message_id", d.message.ID),
-			slog.String("group_id", d.message.GroupID), slog.String("error", d.outcome.reason))
+		w.log.LogAttrs(ctx, slog.LevelWarn, "message fails while others succeed",
+			slog.String("message_id", d.message.ID),
+			slog.String("group_id", d.message.GroupID),
+			slog.String("error", d.outcome.reason))
 	}
 	w.failing.messages[d.message.ID] = f
 }
 
-// logWaitLocked logs that the messages of a call must wait, and forgets old failures. It does so once in each waitLogInterval.
+// logWaitLocked logs that the messages of a call must wait, and forgets old failures. It does so once in each
+// waitLogInterval.
 func (w *Worker) logWaitLocked(ctx context.Context, waiting []*delivery) {
 	if time.Since(w.failing.logged) < waitLogInterval {
 		return
@@ -61,8 +65,8 @@ func (w *Worker) logWaitLocked(ctx context.Context, waiting []*delivery) {
 	w.log.LogAttrs(ctx, slog.LevelWarn, "handler cannot work now; its messages wait",
 		slog.String("message_id", waiting[0].message.ID), slog.Int("messages", len(waiting)),
 		slog.String("mode", string(w.health.mode())), slog.String("error", waiting[0].outcome.reason))
-	if holders := len(w.health.holders); holders > 0 {
+	if w.health.rejectsPauses {
 		w.log.LogAttrs(ctx, slog.LevelWarn, "the server rejects pauses, so waiting messages occupy handlers",
-			slog.Int("handlers", holders), slog.Int("concurrency", w.opts.Concurrency))
+			slog.Int("handlers", w.kept.batches()), slog.Int("concurrency", w.opts.Concurrency))
 	}
 }

@@ -7,8 +7,8 @@ import (
 )
 
 // This file decides which messages share a call. Heads wait in inventory.ready. One that needs a call of its own takes
-// the next free handler. The others wait until they fill a batch, or until one of them is due. Messages that have paused
-// are likely to fail again, so they share no batch with new ones.
+// the next free handler. The others wait until they fill a batch, or until one of them is due. Messages that have
+// paused are likely to fail again, so they share no batch with new ones.
 
 const (
 	// fifoLull is how long a FIFO batch waits for a further response, if one of its groups has a backlog.
@@ -127,7 +127,7 @@ func (w *Worker) roomLocked() int {
 		}
 	}
 
-	batches := w.opts.Concurrency - w.active
+	batches := w.opts.Concurrency - w.active - w.kept.idleHandlers()
 	byCount := (batches*limit.messages - waiting.messages) / min(w.filling.expected.messages, limit.messages)
 	byBytes := (int64(batches)*int64(limit.bytes) - int64(waiting.bytes)) / int64(w.filling.expected.bytes)
 	return int(min(int64(byCount), byBytes))
@@ -136,9 +136,9 @@ func (w *Worker) roomLocked() int {
 // takeRunsLocked removes the next batch from the ready messages. If that is still filling, it sets the timer and returns nil.
 func (w *Worker) takeRunsLocked(ctx context.Context) []run {
 	if at := slices.IndexFunc(w.ready, func(d *delivery) bool { return d.alone }); at >= 0 {
-		r := w.runLocked(w.ready[at])
+		runs := w.ownCallLocked(w.ready[at])
 		w.ready = slices.Delete(w.ready, at, at+1)
-		return []run{slices.Clone(r[:min(len(r), w.shape.ownCall)])}
+		return runs
 	}
 
 	q := w.state.Load() // Both passes must see the same policy.
@@ -153,18 +153,15 @@ func (w *Worker) takeRunsLocked(ctx context.Context) []run {
 		}
 		soonest = min(soonest, wait)
 	}
-	w.filling.timer = time.AfterFunc(soonest, func() { w.startAfter(ctx, func() {}) })
+	w.filling.timer = w.startLater(ctx, soonest)
 	return nil
 }
 
 // takeBatchLocked removes heads from the ready messages, and returns their runs, cut to a total of messages.
 // They are the first ready heads of their kind, paused or new.
 func (w *Worker) takeBatchLocked(q *queueState, heads []*delivery, messages int) []run {
-	runs := make([]run, len(heads))
-	for i, head := range heads {
-		r := w.bulkRunLocked(q, head)
-		runs[i] = slices.Clone(r[:min(len(r), messages)])
-		messages -= len(runs[i])
+	runs := w.sharedCallLocked(q, heads, messages)
+	for _, head := range heads {
 		if w.isLate(head) {
 			w.filling.recent = append(w.filling.recent, head.message.GroupID)
 		}
@@ -175,6 +172,17 @@ func (w *Worker) takeBatchLocked(q *queueState, heads []*delivery, messages int)
 	end := slices.Index(w.ready, heads[len(heads)-1]) + 1
 	otherKind := slices.DeleteFunc(w.ready[:end], func(d *delivery) bool { return d.paused == heads[0].paused })
 	w.ready = slices.Delete(w.ready, len(otherKind), end)
+	return runs
+}
+
+// sharedCallLocked returns the runs of heads, cut to a total of messages.
+func (w *Worker) sharedCallLocked(q *queueState, heads []*delivery, messages int) []run {
+	runs := make([]run, len(heads))
+	for i, head := range heads {
+		r := w.bulkRunLocked(q, head)
+		runs[i] = slices.Clone(r[:min(len(r), messages)])
+		messages -= len(runs[i])
+	}
 	return runs
 }
 
@@ -255,6 +263,11 @@ func (w *Worker) startAfter(ctx context.Context, changeLocked func()) {
 
 	changeLocked()
 	w.startLocked(ctx)
+}
+
+// startLater starts the batches that are due after a delay.
+func (w *Worker) startLater(ctx context.Context, delay time.Duration) *time.Timer {
+	return time.AfterFunc(delay, func() { w.startAfter(ctx, func() {}) })
 }
 
 // flush makes the messages that the Worker holds due.

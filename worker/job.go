@@ -17,20 +17,22 @@ func (r run) last() *delivery { return r[len(r)-1] }
 type job struct {
 	cancel    context.CancelCauseFunc // cancels the handler
 	postponed bool                    // the handler is not called, because the first message keeps hanging
-	isRetry   bool                    // its messages have paused before (retries.go)
-	yields    bool                    // the handler is not called, because it would be one retry too many
+	yields    bool                    // its messages pause again without a call, which would be one retry too many
 
-	// Guarded by Worker.mu. The goroutine of the job needs it only to change them.
-	runs    []run       // from a retry on, only those that are held
-	batch   []*delivery // the messages that the handler gets
-	started time.Time   // of the handler's current call
-	resting bool        // the handler has returned Wait, and is not running
-	held    int         // runs whose pauses the server has rejected
-	stuck   bool        // the handler has outlasted both its time limit and a lease
+	runs  []run
+	batch []*delivery // the messages that the handler gets
+
+	// Guarded by Worker.mu.
+	started   time.Time // of the handler's current call
+	isRetry   bool      // it counts as a running retry (retries.go)
+	keptHeads int       // its share of kept.inJobs
+	stuck     bool      // the handler has outlasted both its time limit and a lease
 }
 
-func newJob(runs []run, cancel context.CancelCauseFunc) *job {
-	j := &job{runs: runs, batch: slices.Concat(runs...), started: time.Now(), cancel: cancel}
+// newJob returns a job, and the context for its handler.
+func newJob(ctx context.Context, runs []run) (j *job, handling context.Context) {
+	handling, cancel := context.WithCancelCause(ctx)
+	j = &job{runs: runs, batch: slices.Concat(runs...), started: time.Now(), cancel: cancel}
 	for _, r := range runs {
 		for _, d := range r {
 			d.stage = running
@@ -38,7 +40,7 @@ func newJob(runs []run, cancel context.CancelCauseFunc) *job {
 			d.run = r
 		}
 	}
-	return j
+	return j, handling
 }
 
 func (j *job) first() *delivery { return j.batch[0] }
@@ -57,6 +59,12 @@ func (w *Worker) runLocked(head *delivery) run {
 	return held
 }
 
+// ownCallLocked returns the runs of a call that head shares with no other head.
+func (w *Worker) ownCallLocked(head *delivery) []run {
+	r := w.runLocked(head)
+	return []run{slices.Clone(r[:min(len(r), w.shape.ownCall)])}
+}
+
 // process runs the handler of j and settles its messages.
 func (w *Worker) process(ctx, handling context.Context, j *job) {
 	switch {
@@ -64,20 +72,22 @@ func (w *Worker) process(ctx, handling context.Context, j *job) {
 		j.first().outcome = w.postpone(handling, j.first())
 	case j.yields:
 		for _, r := range j.runs {
-			r[0].outcome = yielded()
+			r[0].outcome = Outcome{kind: kindWait}
 		}
 	default:
 		w.handle(handling, j)
 	}
 
-	if slices.ContainsFunc(j.batch, (*delivery).waits) {
-		w.waitOut(ctx, handling, j)
-		w.returned(ctx, j)
-	} else {
-		w.returned(ctx, j)
-		w.settleAll(ctx, j.runs)
+	w.returned(ctx, j)
+
+	if left := w.settleAll(ctx, j.runs); len(left) > 0 {
+		refused := w.keep(ctx, j, left)
+		for _, r := range refused {
+			r[0].skipped = true
+		}
+		w.settleAll(ctx, refused)
 	}
-	w.finished()
+	w.finished(j)
 }
 
 // restartTimeLimit prepares j for another call of the handler. It fails if ctx, the context of j, has ended.

@@ -7,9 +7,9 @@ import (
 )
 
 const (
-	// An outage begins when outageCalls calls in a row have returned Wait, even for one message, and outageTime has passed
-	// since the first. Shared calls do not count, because one bad message is enough to fail them. The time lets the Worker
-	// pass a series of bad messages at full speed. Any other outcome ends the outage.
+	// An outage begins when outageCalls calls in a row have returned Wait, even for one message, and outageTime has
+	// passed since the first. Shared calls do not count, because one bad message is enough to fail them. The time lets
+	// the Worker pass a series of bad messages at full speed. Any other outcome ends the outage.
 	outageCalls = 10
 	outageTime  = 2 * time.Second
 	// probeInterval is the time between two calls in an outage.
@@ -24,28 +24,33 @@ const (
 	working mode = "working"
 	// probingQueue is an outage in which the messages wait in the queue. The Worker receives one in each probeInterval.
 	probingQueue mode = "probing_queue"
-	// probingHeld is an outage in which jobs hold messages, because the server has rejected their pauses. One job retries one
-	// message in each probeInterval. The Worker receives as usual, until all handlers are occupied.
+	// probingHeld is an outage in which the Worker keeps the messages, because the server rejects pauses. It retries
+	// one in each probeInterval, and receives as usual, until the kept messages occupy all handlers.
 	probingHeld mode = "probing_held"
 )
 
-// health is what the recent calls of the handler show. Worker.mu guards it.
+// health is what the recent calls of the handler and the server show. Worker.mu guards it.
 type health struct {
 	failures     int       // calls of their own that have got Wait since the last other outcome
 	failingSince time.Time // when the first of those returned
 
-	outage  chan struct{}     // closed when the present outage ends; nil if there is none
-	holders map[*job]struct{} // the jobs that hold messages
+	inOutage      bool
+	rejectsPauses bool // the server has rejected the last pause that it answered
 }
 
 func (h *health) mode() mode {
 	switch {
-	case h.outage == nil:
+	case !h.inOutage:
 		return working
-	case len(h.holders) > 0:
+	case h.rejectsPauses:
 		return probingHeld
 	}
 	return probingQueue
+}
+
+// keepsFailing reports whether no call has had another outcome than Wait for outageTime.
+func (h *health) keepsFailing() bool {
+	return h.failures > 0 && time.Since(h.failingSince) >= outageTime
 }
 
 // noteFailure records that a message has got Wait in a call of its own.
@@ -54,18 +59,13 @@ func (h *health) noteFailure() {
 		h.failingSince = time.Now()
 	}
 	h.failures++
-	if h.outage == nil && h.failures >= outageCalls && time.Since(h.failingSince) >= outageTime {
-		h.outage = make(chan struct{})
-	}
+	h.inOutage = h.failures >= outageCalls && h.keepsFailing()
 }
 
 // noteProgress records an outcome other than Wait.
 func (h *health) noteProgress() {
 	h.failures = 0
-	if h.outage != nil {
-		close(h.outage)
-		h.outage = nil
-	}
+	h.inOutage = false
 }
 
 func (w *Worker) mode() mode {
@@ -74,19 +74,22 @@ func (w *Worker) mode() mode {
 	return w.health.mode()
 }
 
-// outageEnd returns a channel that is closed when the present outage ends, or nil if there is none.
-func (w *Worker) outageEnd() <-chan struct{} {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.health.outage
-}
+// noteCall records the outcomes of a call of the handler of j with batch.
+func (w *Worker) noteCall(ctx context.Context, j *job, batch []*delivery) {
+	waiting := waitingIn(batch)
+	isShared := w.isShared(batch)
+	failedAlone := len(waiting) > 0 && !isShared
 
-// noteCall records a call of the handler of j with batch, of which the messages in waiting must wait.
-func (w *Worker) noteCall(ctx context.Context, j *job, batch, waiting []*delivery) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	failedAlone := len(waiting) > 0 && !w.isShared(batch)
+	for _, d := range waiting {
+		d.failures++
+		if isShared {
+			d.partSize = partSize(len(waiting))
+		}
+	}
+
 	switch {
 	case len(waiting) < len(batch):
 		if w.health.mode() == probingQueue {
@@ -104,33 +107,10 @@ func (w *Worker) noteCall(ctx context.Context, j *job, batch, waiting []*deliver
 		w.failing.succeeded = j.started
 	}
 	if failedAlone {
-		waiting[0].failures++
 		w.nameIfFailingLocked(ctx, waiting[0])
 	}
 	if len(waiting) > 0 {
 		w.logWaitLocked(ctx, waiting)
-	}
-}
-
-// awaitTurn waits until a job may retry the messages that it holds, and reports whether that call is the probe of an outage.
-// It fails if ctx ends.
-func (w *Worker) awaitTurn(ctx context.Context, pauses *backoff) (probe, ok bool) {
-	if w.outageEnd() == nil && pauses.wait(ctx) != nil {
-		return false, false
-	}
-	ended := w.outageEnd()
-	if ended == nil {
-		return false, true
-	}
-
-	*pauses = backoff{}
-	select {
-	case <-w.turns:
-		return true, true
-	case <-ended:
-		return false, true
-	case <-ctx.Done():
-		return false, false
 	}
 }
 
@@ -139,9 +119,12 @@ func (w *Worker) awaitTurn(ctx context.Context, pauses *backoff) (probe, ok bool
 func (w *Worker) probe(ctx, calls context.Context) error {
 	r := request{limit: 1, wait: extraWait, grace: extraGrace, attempt: rand.Text(), rank: 1}
 	for sleep(ctx, probeInterval) == nil {
-		select {
-		case w.turns <- struct{}{}:
-		default:
+		switch w.mode() {
+		case working:
+		case probingHeld:
+			w.probeKept(calls)
+		case probingQueue:
+			w.returnKept(calls)
 		}
 		if !w.reserveProbe() {
 			continue

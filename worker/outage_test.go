@@ -17,7 +17,8 @@ import (
 	"sqsgate/worker"
 )
 
-// deliverMixed adds a response whose messages have their bodies as IDs. Those that begin with "paused" have paused before.
+// deliverMixed adds a response whose messages have their bodies as IDs. Those that begin with "paused" have paused
+// before.
 func (c *stub) deliverMixed(bodies ...string) {
 	messages := make([]types.Message, len(bodies))
 	for i, body := range bodies {
@@ -139,9 +140,11 @@ func TestFailedProbeKeepsItsAttemptID(t *testing.T) {
 
 		receives, _, _ := c.calls()
 		last := receives[len(receives)-3:]
-		lost, retried, next := *last[0].ReceiveRequestAttemptId, *last[1].ReceiveRequestAttemptId, *last[2].ReceiveRequestAttemptId
+		lost := *last[0].ReceiveRequestAttemptId
+		retried := *last[1].ReceiveRequestAttemptId
+		next := *last[2].ReceiveRequestAttemptId
 		if retried != lost || next == lost {
-			t.Errorf("the probes have the attempt IDs %s, %s and %s, want only the first two equal", lost, retried, next)
+			t.Errorf("the attempt IDs are %s, %s and %s, want only the first two equal", lost, retried, next)
 		}
 	})
 }
@@ -282,7 +285,9 @@ func TestMessageIsNamedOnceIfItFailsAgainAfterASuccess(t *testing.T) {
 				testcheck.Sleep(11 * time.Second)
 			}
 			r.expectMetric("failing_messages_total", named)
-			if got := r.log.Count("WARN", "fails while others succeed", "message_id=bad ", "group_id=g", errDown.Error()); got != named {
+			const text = "fails while others succeed"
+			got := r.log.Count("WARN", text, "message_id=bad ", "group_id=g", errDown.Error())
+			if got != named {
 				t.Errorf("after %q, the message was named %d times, want %d", bodies, got, named)
 			}
 		}

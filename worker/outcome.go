@@ -8,7 +8,7 @@ import (
 // Outcome tells the Worker how to settle a message. The zero value is [Unfinished].
 type Outcome struct {
 	kind   kind
-	after  time.Duration // the delay of RetryAfter, or the longest pause after Wait
+	after  time.Duration // the delay of RetryAfter
 	reason string        // of Wait. An error could make a comparison of outcomes panic.
 }
 
@@ -54,23 +54,25 @@ func (o Outcome) deletes() bool { return o.kind == kindAck || o.kind == kindDrop
 // Ack deletes the message.
 func Ack() Outcome { return Outcome{kind: kindAck} }
 
-// Wait says that the call has failed, for example because a database is down. The Worker logs reason, and the message is
-// tried again after a pause, in the order of its FIFO group. That uses up no attempt, and holds up no other group.
+// Wait says that the call has failed, for example because a database is down. The Worker logs reason, and the message
+// is tried again after a pause, in the order of its FIFO group. That uses up no attempt, and holds up no other group.
 // It also applies after Options.HandlerTimeout, because a dependency can hang.
 //
-// On sqsgate, the message pauses in the queue, for a time that grows from 0.1 to 8 seconds. Any Worker may then receive it,
-// but new messages go first. While such retries fail, they get at most half of the handlers, and the excess pauses again.
+// On sqsgate, the message pauses in the queue, for a time that grows from 0.1 to 8 seconds. Once all calls have failed
+// for two seconds, the limit is one second. Any Worker may then receive the message, but new messages go first. While
+// such retries fail, they get at most half of the handlers, and the excess pauses again.
 // Under a redrive policy, pauses do use up attempts in the last quarter of the queue's retention, so that the message
 // becomes a dead letter before it expires.
 //
-// Other servers cannot pause a message, so it keeps its lease and occupies its handler. There, a shutdown or a crash
-// costs it an attempt, and so does the end of its lease, 12 hours after the receive.
+// Other servers cannot pause a message, so it keeps its lease and occupies a handler, which the messages of one batch
+// share. There, a shutdown or a crash costs it an attempt, and so does the end of its lease, 12 hours after the
+// receive.
 //
-// Once ten calls in a row have returned Wait, over at least two seconds, the Worker assumes an outage. They may all have the
-// same message. Calls of a [BulkHandler] with several messages do not count. The Worker then tries one message per second,
-// until a call has another outcome.
+// Once ten calls in a row have returned Wait, over at least two seconds, the Worker assumes an outage. They may all
+// have the same message. Calls of a [BulkHandler] with several messages do not count. The Worker then tries one message
+// per second, until a call has another outcome.
 func Wait(reason error) Outcome {
-	return Outcome{kind: kindWait, after: maxPause, reason: fmt.Sprint(reason)}
+	return Outcome{kind: kindWait, reason: fmt.Sprint(reason)}
 }
 
 // Retry makes the message visible immediately, by setting its visibility timeout to 0.

@@ -3,6 +3,7 @@ package worker_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -70,6 +71,21 @@ func TestWithoutUndoWorkerHoldsOnlyWhatItsHandlersCould(t *testing.T) {
 	}
 }
 
+// A broken instance must not collect a trickle of messages until they fill its batches.
+func TestWithoutUndoEachFailedBatchOccupiesAHandler(t *testing.T) {
+	bubble(t, func(t *testing.T, s *stack) {
+		c := newSink(s, "BulkHandler", "q")
+		c.server = &withoutUndo{SQS: s.client}
+		c.start(true)
+		c.trickle(2, 2*time.Second, 26*time.Second)
+
+		// The long poll that is open at the tenth failure may get a further batch.
+		if _, held := s.counts(c.url); !slices.Contains([]string{"20", "21", "22"}, held) {
+			t.Errorf("the Worker holds %s messages, want ten or eleven batches of two", held)
+		}
+	})
+}
+
 // If the Worker returned the batches that it does not divide, it would receive them again at once.
 func TestOutageHasOneCallPerSecondIfTheServerOnlyUndoes(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
@@ -104,7 +120,8 @@ func TestWaitIsHarmlessWithoutUndo(t *testing.T) {
 	for _, name := range []string{"one of 500", "tenant", "filter", "half fail", "flaps", "shared backlog"} {
 		forEachSink(t, name, withoutPauses(name))
 	}
-	for _, name := range []string{"one in 20", "first 40", "first 40 of slow calls"} { // They would occupy ten single handlers.
+	// Without a BulkHandler, the bad messages of these would occupy all ten handlers.
+	for _, name := range []string{"one in 20", "first 40", "first 40 of slow calls"} {
 		for _, queue := range []string{"q", "q.fifo"} {
 			bubbleCase(t, name+"/BulkHandler/"+queue, func(_ *testing.T, s *stack) {
 				withoutPauses(name)(newSink(s, "BulkHandler", queue))
@@ -121,7 +138,9 @@ func TestHeldMessagesAreProbedInTurnOncePerSecond(t *testing.T) {
 			var calls bulkCalls
 			db := new(database)
 			server := &withoutUndo{SQS: c}
-			o := worker.Options{Client: server, QueueURL: stubURL, HandlerTimeout: time.Millisecond, Visibility: 4 * time.Second}
+			o := worker.Options{Client: server, QueueURL: stubURL}
+			o.HandlerTimeout = time.Millisecond
+			o.Visibility = 4 * time.Second
 			handlerKinds[kind](&o, func(ctx context.Context, batch []worker.Message) worker.Outcome {
 				calls.taking(0)(ctx, batch)
 				return db.store(ctx, batch)
@@ -135,8 +154,11 @@ func TestHeldMessagesAreProbedInTurnOncePerSecond(t *testing.T) {
 			for _, m := range calls.messages()[earlier:] {
 				probes[m.Body]++
 			}
-			if got := fmt.Sprint(probes); got != "map[a:4 b:4 c:4 d:4 e:4]" || server.rejected.Load()-rejected != 20 {
-				t.Errorf("20 seconds have the calls %s and %d pause requests, want one of each per second", got, server.rejected.Load()-rejected)
+			if got := fmt.Sprint(probes); got != "map[a:4 b:4 c:4 d:4 e:4]" {
+				t.Errorf("20 seconds have the calls %s, want one per second, in turn", got)
+			}
+			if requests := server.rejected.Load() - rejected; requests != 20 {
+				t.Errorf("20 seconds have %d pause requests, want one per second", requests)
 			}
 
 			db.up.Store(true)
@@ -151,13 +173,15 @@ func TestHeldMessagesAreProbedInTurnOncePerSecond(t *testing.T) {
 func TestHeldMessageIsRetriedAfterGrowingPausesBesideNewOnes(t *testing.T) {
 	stubCase(t, "Handler", func(t *testing.T, s *stack, c *stub) {
 		var calls atomic.Int64
-		r := s.run(worker.Options{Client: &withoutUndo{SQS: c}, QueueURL: stubURL, Handler: func(_ context.Context, m worker.Message) worker.Outcome {
+		o := worker.Options{Client: &withoutUndo{SQS: c}, QueueURL: stubURL}
+		o.Handler = func(_ context.Context, m worker.Message) worker.Outcome {
 			if m.Body == "good" {
 				return worker.Ack()
 			}
 			calls.Add(1)
 			return worker.Wait(errDown)
-		}})
+		}
+		r := s.run(o)
 		c.deliver(1, "bad")
 		for range 7 {
 			testcheck.Sleep(5 * time.Second)
@@ -193,14 +217,31 @@ func TestHeldMessagesArePausedOnceTheServerIsUpgraded(t *testing.T) {
 	}
 }
 
+func TestHeldMessagesDoNotPrecedeNewOnesAfterTheUpgrade(t *testing.T) {
+	bubble(t, func(_ *testing.T, s *stack) {
+		c := newSink(s, "Handler", "q")
+		server := &withoutUndo{SQS: s.client, undoes: true}
+		c.server = server
+		c.fails = func(n int) bool { return n < 10 }
+		c.add(15)
+		c.start(false)
+		testcheck.Sleep(5 * time.Second)
+
+		server.upgraded.Store(true)
+		c.expectStored(c.now(), 5*time.Second)
+	})
+}
+
 func TestStopReturnsHeldMessagesAtOnce(t *testing.T) {
 	for name, callTime := range map[string]time.Duration{"between calls": 0, "during a call": 6 * time.Second} {
 		stubCase(t, name, func(t *testing.T, s *stack, c *stub) {
 			c.deliver(1, "a")
-			r := s.run(worker.Options{Client: &withoutUndo{SQS: c}, QueueURL: stubURL, Handler: func(context.Context, worker.Message) worker.Outcome {
+			o := worker.Options{Client: &withoutUndo{SQS: c}, QueueURL: stubURL}
+			o.Handler = func(context.Context, worker.Message) worker.Outcome {
 				testcheck.Sleep(callTime)
 				return worker.Wait(errDown)
-			}})
+			}
+			r := s.run(o)
 			testcheck.Sleep(5 * time.Second)
 
 			testcheck.Must(t, r.end())
@@ -230,7 +271,8 @@ func TestWaitEndsWithTheTwelveHoursOfALease(t *testing.T) {
 	})
 }
 
-// The handler acknowledges the successors of a waiting message, as it may. They must not be deleted before their own calls.
+// The handler acknowledges the successors of a waiting message, as it may. They must not be deleted before their
+// own calls.
 func TestHeldGroupContinuesWhereItWaited(t *testing.T) {
 	stubCase(t, "BulkHandler", func(t *testing.T, s *stack, c *stub) {
 		c.deliver(1, "a", "b", "c", "d")
@@ -270,10 +312,11 @@ func TestGroupIsNotHeldAfterAFailedDelete(t *testing.T) {
 	stubCase(t, "BatchHandler", func(_ *testing.T, s *stack, c *stub) {
 		c.deleteErr = errDown
 		c.deliver(1, "a", "b", "c")
-		r := s.run(worker.Options{
-			Client: &withoutUndo{SQS: c}, QueueURL: stubURL + ".fifo",
-			BatchHandler: func(context.Context, []worker.Message) (int, worker.Outcome) { return 1, worker.Wait(errDown) },
-		})
+		o := worker.Options{Client: &withoutUndo{SQS: c}, QueueURL: stubURL + ".fifo"}
+		o.BatchHandler = func(context.Context, []worker.Message) (int, worker.Outcome) {
+			return 1, worker.Wait(errDown)
+		}
+		r := s.run(o)
 		testcheck.Sleep(time.Minute)
 
 		r.expectMetric("batches_total", 1)

@@ -128,9 +128,9 @@ func (c *sink) storedCount() int {
 // badHead has one group, whose first message always fails. The instance is replaced deploys times.
 func (c *sink) badHead(deploys int) {
 	const retention = 2 * time.Minute
-	_, err := c.client.SetQueueAttributes(c.t.Context(), &sqs.SetQueueAttributesInput{
-		QueueUrl: &c.url, Attributes: map[string]string{"MessageRetentionPeriod": strconv.Itoa(int(retention.Seconds()))},
-	})
+	attributes := map[string]string{"MessageRetentionPeriod": strconv.Itoa(int(retention.Seconds()))}
+	request := &sqs.SetQueueAttributesInput{QueueUrl: &c.url, Attributes: attributes}
+	_, err := c.client.SetQueueAttributes(c.t.Context(), request)
 	testcheck.Must(c.t, err)
 	c.groups = 1
 	c.fails = func(n int) bool { return n == 0 }

@@ -102,8 +102,14 @@ func (c *sink) store(batch []worker.Message, broken bool) worker.Outcome {
 
 	for i, n := range numbers {
 		group := batch[i].GroupID
-		if _, again := c.stored[n]; again || group != "" && n < c.lastOfGroup[group] || batch[i].ReceiveCount > c.maxCount {
-			c.t.Errorf("message %d is repeated or overtaken, or its receive count %d is too high", n, batch[i].ReceiveCount)
+		if _, isRepeated := c.stored[n]; isRepeated {
+			c.t.Errorf("message %d is repeated", n)
+		}
+		if group != "" && n < c.lastOfGroup[group] {
+			c.t.Errorf("message %d is overtaken", n)
+		}
+		if count := batch[i].ReceiveCount; count > c.maxCount {
+			c.t.Errorf("message %d has the receive count %d, want at most %d", n, count, c.maxCount)
 		}
 		c.stored[n] = c.now()
 		c.lastOfGroup[group] = n
@@ -114,14 +120,16 @@ func (c *sink) store(batch []worker.Message, broken bool) worker.Outcome {
 // start runs an instance. A broken one cannot reach the database.
 func (c *sink) start(broken bool) *running {
 	o := worker.Options{Client: c.server, QueueURL: c.url, Visibility: c.visibility}
-	handlerKinds[c.kind](&o, func(_ context.Context, batch []worker.Message) worker.Outcome { return c.store(batch, broken) })
+	store := func(_ context.Context, batch []worker.Message) worker.Outcome { return c.store(batch, broken) }
+	handlerKinds[c.kind](&o, store)
 	if o.BulkHandler != nil {
 		o.BulkSize = c.bulkSize
 	}
 	return c.run(o)
 }
 
-// expectStored waits for limit. Each message that does not fail must have been stored within limit of its send, or of repaired.
+// expectStored waits for limit. Each message that does not fail must have been stored within limit of its send, or
+// of repaired.
 func (c *sink) expectStored(repaired, limit time.Duration) {
 	c.t.Helper()
 	testcheck.Sleep(max(repaired-c.now(), 0) + limit)
@@ -150,8 +158,11 @@ func (c *sink) checkStored(repaired, limit time.Duration) {
 		}
 	}
 	c.t.Logf("the slowest message took %s", slowest)
-	if missing > 0 || slowest > limit {
-		c.t.Errorf("%d of %d messages are missing, and the slowest took %s, want at most %s", missing, len(c.sent), slowest, limit)
+	if missing > 0 {
+		c.t.Errorf("%d of %d messages are missing", missing, len(c.sent))
+	}
+	if slowest > limit {
+		c.t.Errorf("the slowest message took %s, want at most %s", slowest, limit)
 	}
 }
 
@@ -319,7 +330,8 @@ func TestInstanceThatFiltersLeavesItsMessagesToOthers(t *testing.T) {
 	})
 }
 
-// From some time on, each failing call takes ten seconds, so the retries and the redeliveries could occupy all handlers.
+// From some time on, each failing call takes ten seconds, so the retries and the redeliveries could occupy all
+// handlers.
 func TestMessagesFlowBesideAThousandThatWait(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
