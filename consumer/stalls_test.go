@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/consumer/internal/receipt"
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testsize"
 )
@@ -253,4 +254,48 @@ func TestPoisonMessagesFarApart(t *testing.T) {
 			t.Errorf("%d of %d messages were delivered again", taken.others, poison)
 		}
 	})
+}
+
+// The failing messages are always ready and cached. They must not pass for enough cached work, and they
+// make the rereads so rare that each one must fetch many bodies.
+func TestBodiesAreRereadBesideFailingMessages(t *testing.T) {
+	const failing, healthy = 200, 96
+	for name, prefix := range map[string]string{"retried": "", "paused": receipt.UndoPrefix} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := openUnderQuota(t, 1, func(o *consumer.Options) { o.BodyCacheBytes = quotaBlob })
+				defer s.close()
+				q := s.standard()
+				fail := func(m consumer.Received) {
+					m.Handle = prefix + m.Handle
+					s.hide(q, m, time.Second)
+				}
+
+				s.write(0, alike("failing", "", failing)...)
+				for _, m := range s.receiveMany(q, failing) {
+					fail(m)
+				}
+				s.writeAtQuota(0, healthy, func(m *message, _ int) { m.delay = 30 })
+
+				left := healthy
+				for range 120 {
+					got := s.receive(q, 0)
+					s.c.Free(got)
+					for _, m := range got {
+						if m.Offset < failing {
+							fail(m)
+						} else {
+							s.delete(q, m)
+							left--
+						}
+					}
+					if left == 0 {
+						return
+					}
+					testcheck.Sleep(time.Second)
+				}
+				t.Errorf("%d of %d healthy messages were not delivered", left, healthy)
+			})
+		})
+	}
 }

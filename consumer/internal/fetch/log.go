@@ -23,6 +23,7 @@ type Log struct {
 	pace   int64
 	keeper func(from int64, got Result)
 	needed func(offset int64) int64 // the argument of Skipping, or nil
+	size   int64                    // see Expecting
 	// below and searches are the arguments of Backwards; searches is 0 without it.
 	below    int64
 	searches int64
@@ -55,6 +56,13 @@ func (l Log) Backwards(below int64, searches int) Log {
 // used up read quota.
 func (l Log) Skipping(needed func(offset int64) int64) Log {
 	l.needed = needed
+	return l
+}
+
+// Expecting returns a Log that takes messages to have a size in bytes, unless a recent response shows their size.
+// Without that, the first read after an idle time gets only one message.
+func (l Log) Expecting(size int64) Log {
+	l.size = size
 	return l
 }
 

@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -53,8 +54,9 @@ func (f *fetcher) plan(r *request) (from, credit int64) {
 		from = f.extendDown(r.from, r.log.searches)
 	}
 	messages := min(r.upto-from, maxCredit)
+	average := cmp.Or(f.average, r.log.size)
 	// Asking for bytes beyond the last needed message could make the server read another storage blob.
-	return from, min((messages-1)*f.average+1, maxCredit)
+	return from, min((messages-1)*average+1, maxCredit)
 }
 
 // extendDown returns where a backward search starts to read if offset is not cached. A read returns the rest of a storage
