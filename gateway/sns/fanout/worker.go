@@ -121,6 +121,9 @@ func (w *worker) next(ctx context.Context) (entry *Entry, offset int64, skipping
 	d.refresh()
 	d.finishSkipped(ctx, c)
 	if ctx.Err() == nil && c.position() < d.head.offset {
+		if w.settings != c.Settings { // A rejected message may have waited for long, or have another dead-letter queue.
+			clear(w.rejected)
+		}
 		w.settings = c.Settings
 		w.confirmed = d.confirmed
 		w.listed = d.listed

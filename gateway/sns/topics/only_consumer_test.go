@@ -285,21 +285,26 @@ func TestSubscriptionThatWaitsForADeadLetterQueueCanBeRemovedAfterItsQueue(t *te
 	})
 }
 
+// publishToLimitedQueue is like publishRejected, but the first message is rejected by the YDB topic of the queue named
+// "limited", which it creates.
+func publishToLimitedQueue(s *teststack.Stack, queue, deadLetters string) string {
+	topic := s.CreateSNSTopic("t", nil)
+	s.CreateQueue("limited", nil)
+	s.LimitCodecs("/local/limited", codec.Raw)
+	sub := s.SubscribeRaw(topic, queue, "RedrivePolicy", teststack.SubscriptionRedrivePolicy(deadLetters))
+
+	// Attributes that do not fit into the metadata need the envelope codec.
+	large := []codec.Attribute{{Name: "a", DataType: "String", Value: []byte(strings.Repeat("x", 5000))}}
+	s.PublishMessages(topic, codec.Message{Body: []byte("rejected"), Attributes: large})
+	s.Publish(topic, "follows")
+	testcheck.Elapse(time.Minute)
+	return teststack.TopicARNPrefix + "t:" + sub.ID
+}
+
 func TestMessageThatTheDeadLetterQueueRejectsWaitsForItsQueue(t *testing.T) {
 	t.Parallel()
 	runWithConsumer(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
-		topic := s.CreateSNSTopic("t", nil)
-		s.CreateQueue("dead", nil)
-		s.LimitCodecs("/local/dead", codec.Raw)
-		sub := s.SubscribeRaw(topic, onlyConsumer, "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
-
-		// Attributes that do not fit into the metadata need the envelope codec.
-		large := []codec.Attribute{{Name: "a", DataType: "String", Value: []byte(strings.Repeat("x", 5000))}}
-		s.PublishMessages(topic, codec.Message{Body: []byte("rejected"), Attributes: large})
-		s.Publish(topic, "follows")
-		testcheck.Elapse(time.Minute)
-
-		arn := teststack.TopicARNPrefix + "t:" + sub.ID
+		arn := publishToLimitedQueue(s, onlyConsumer, "limited")
 		wantLastError(s, onlyConsumer, "or remove the RedrivePolicy")
 		wantRemovalToFail(s, arn)
 
@@ -307,6 +312,27 @@ func TestMessageThatTheDeadLetterQueueRejectsWaitsForItsQueue(t *testing.T) {
 		s.CallSNS("Unsubscribe", "SubscriptionArn", arn)
 		s.WantDrained(onlyConsumer, "rejected", "follows")
 	})
+}
+
+func TestWaitingMessageIsOfferedAgainAfterANewRedrivePolicy(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ queue, deadLetters, newPolicy, receiver string }{
+		"another dead-letter queue": {onlyConsumer, "limited", teststack.SubscriptionRedrivePolicy("other"), "other"},
+		"the queue accepts it now":  {"limited", onlyConsumer, "", "limited"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runWithConsumer(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+				s.CreateQueue("other", nil)
+				arn := publishToLimitedQueue(s, c.queue, c.deadLetters)
+
+				s.LimitCodecs("/local/limited")
+				s.CallSNS("SetSubscriptionAttributes",
+					"SubscriptionArn", arn, "AttributeName", "RedrivePolicy", "AttributeValue", c.newPolicy)
+				testcheck.Elapse(5 * time.Second)
+				s.WantDrained(c.receiver, "rejected", "follows")
+			})
+		})
+	}
 }
 
 func TestRemovalOfAWaitingSubscriptionWhoseDeadLetterQueueDenies(t *testing.T) {
