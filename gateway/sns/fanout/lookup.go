@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 )
 
 // ErrNotCreated means that a queue does not exist, but somebody may expect it to: its consumer exists, or any request
@@ -68,6 +69,14 @@ func (d *delivery) resolve(ctx context.Context, name string, head func() int64) 
 // missedAfter reports whether the queue was found missing by a check that began after the message p was read.
 func (d *delivery) missedAfter(name string, p *Publication) bool {
 	return p.Offset < d.misses[name].below
+}
+
+// endangersLater reports whether a message that is undeliverable for a reason must stop waiting, because it is in the last
+// eighth of its retention, and the messages behind it would expire with it although an existing queue may take them.
+func (d *delivery) endangersLater(p *Publication, reason error, now time.Time) bool {
+	wasRejected := !errors.Is(reason, errNoQueue) || d.rejected[p.Offset].deadLetters != nil
+	retention := d.settings.Retention
+	return wasRejected && retention > 0 && d.settings.hasWaited(p, retention-retention/8, now)
 }
 
 // awaitQueue returns an error if a message that is about to be dropped must wait for its queue or dead-letter queue

@@ -276,6 +276,20 @@ func TestRemovalKeepsTheMessagesThatWaitForADeadLetterQueue(t *testing.T) {
 	}
 }
 
+func TestMessagesBehindARejectedOneDoNotExpire(t *testing.T) {
+	t.Parallel()
+	runWithConsumer(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		arn := publishRejected(s, onlyConsumer)
+		s.CallSNS("SetSubscriptionAttributes",
+			"SubscriptionArn", arn, "AttributeName", "MessageRetentionPeriod", "AttributeValue", "600")
+		testcheck.Elapse(7 * time.Minute)
+		wantLastError(s, "q", "wait for queue "+onlyConsumer)
+
+		testcheck.Elapse(3 * time.Minute)
+		s.WantDrained("q", "follows")
+	})
+}
+
 func TestSubscriptionThatWaitsForADeadLetterQueueCanBeRemovedAfterItsQueue(t *testing.T) {
 	t.Parallel()
 	runWithConsumer(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
