@@ -64,8 +64,10 @@ func TestAdviceJudgesTheBusiestGroupByTheWorkPerMessage(t *testing.T) {
 		batches, recommended bool
 	}{
 		10 * time.Millisecond: {"group keeps up: it gets 50% of the 96.2 messages/s", false, true},
-		18 * time.Millisecond: {"group barely keeps up, so its messages will wait: it gets 89% of the 54.3",
-			true, true},
+		18 * time.Millisecond: {
+			"group barely keeps up, so its messages will wait: it gets 89% of the 54.3",
+			true, true,
+		},
 		time.Minute:           {"allows about 0.0167 of its 48.5 messages/s", false, false},
 		21 * time.Millisecond: {"allows about 46.7 of its 48.5 messages/s", false, false},
 	} {
