@@ -19,9 +19,9 @@ import (
 // It then deletes nothing. The Worker logs the failure, and calls the handler again with each tenth of
 // the batch in turn, and so on. That uses up no attempts. Only a message that fails alone counts as [Unfinished].
 //
-// [Wait] divides a batch too, except in an outage, and only a message that gets it alone is paused. Those parts run at
-// the same time, in about half of the handlers, and each is deleted as soon as it has succeeded. Messages that have
-// paused share no batch with new ones. After the time limit, one Wait applies to the whole batch.
+// [Wait] divides a batch too, and only a message that gets it alone is paused. Those parts run at the same time, in
+// about half of the handlers, and each is deleted as soon as it has succeeded. In an outage, all are paused instead.
+// Messages that have paused share no batch with new ones. After the time limit, one Wait applies to the whole batch.
 // [Retry] and [RetryAfter] divide nothing, so return them only for the messages that are at fault.
 //
 // A crash leaves no chance to divide a batch. So a new Worker begins with small batches of messages that were

@@ -77,7 +77,6 @@ func (w *Worker) keep(ctx context.Context, j *job, runs []run) (refused []run) {
 		}
 
 		head := r[0]
-		head.failedAlone = !head.needsSmallerCall()
 		head.due = w.dueLocked(head, now)
 		w.kept.heads = slices.Insert(w.kept.heads, w.kept.firstDueFrom(head.due), head)
 		for _, d := range r {
@@ -91,7 +90,7 @@ func (w *Worker) keep(ctx context.Context, j *job, runs []run) (refused []run) {
 // dueLocked returns the time from which head, which has just got Wait, may have its next call.
 func (w *Worker) dueLocked(head *delivery, now time.Time) time.Time {
 	switch {
-	case !head.failedAlone:
+	case head.needsSmallerCall():
 		// The parts of a part keep its place. So a message soon fails alone, which is what reveals an outage.
 		return cmp.Or(head.due, now)
 	case w.health.inOutage: // The probes set the pace, and all heads are due when the outage ends.
@@ -179,7 +178,8 @@ func (w *Worker) startKeptJobLocked(ctx context.Context, runs []run) {
 }
 
 // returnKept returns the kept messages to the queue without counting their receives, so that other Workers get them.
-// Those that have failed alone, before the server accepted pauses, pause now. Otherwise they would precede new ones.
+// The heads pause, even if they have not failed alone. Otherwise they would precede new messages, and if they are at
+// fault, the outage would last for one probe each.
 func (w *Worker) returnKept(ctx context.Context) {
 	isNew := func(d *delivery) bool { return !d.wasKept() }
 
@@ -187,8 +187,10 @@ func (w *Worker) returnKept(ctx context.Context) {
 	for _, d := range w.takeWaiting(isNew) {
 		calls.Go(func() {
 			d.stopRenewals()
-			hasPaused := d.failedAlone && w.pause(ctx, d)
-			if !hasPaused {
+			hasPaused := !d.due.IsZero() && w.pause(ctx, d)
+			if hasPaused {
+				w.metrics.returned.Inc()
+			} else {
 				w.returnUnhandled(ctx, []*delivery{d}, true)
 			}
 		})

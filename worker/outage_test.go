@@ -164,7 +164,7 @@ func TestOnlyAMessageThatFailsAloneIsPaused(t *testing.T) {
 }
 
 // The open long poll gets a batch when the outage has begun. The same happens to a batch at shutdown.
-func TestBulkThatIsNotDividedReturnsWithoutAPause(t *testing.T) {
+func TestBulkThatIsNotDividedReturnsToTheQueue(t *testing.T) {
 	for name, failures := range map[string]int{"outage": 10, "shutdown": 0} {
 		stubCase(t, name, func(t *testing.T, s *stack, c *stub) {
 			o := worker.Options{Client: c, QueueURL: stubURL, Receivers: 1}
@@ -181,7 +181,7 @@ func TestBulkThatIsNotDividedReturnsWithoutAPause(t *testing.T) {
 			if name == "shutdown" {
 				testcheck.Must(t, r.end())
 			}
-			testcheck.Sleep(5 * time.Second)
+			testcheck.Sleep(6 * time.Second)
 
 			r.expectMetric("batches_total", failures+1)
 			r.expectOutcomes("wait", failures)

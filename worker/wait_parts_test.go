@@ -166,3 +166,22 @@ func TestEndOfAnOutageIsNoticedQuickly(t *testing.T) {
 		})
 	}
 }
+
+// The bad messages look like an outage before most have had a call of their own.
+func TestPartsOfAnOutageDoNotPrecedeNewMessages(t *testing.T) {
+	t.Parallel()
+	for _, queue := range []string{"q", "q.fifo"} {
+		bubbleCase(t, queue, func(_ *testing.T, s *stack) {
+			const bad = 100
+			c := newSink(s, "BulkHandler", queue)
+			c.latency = time.Second
+			c.fails = func(n int) bool { return n < bad }
+			c.add(bad)
+			c.start(false)
+			testcheck.Sleep(15 * time.Second)
+
+			c.add(5)
+			c.expectStored(0, 10*time.Second)
+		})
+	}
+}
