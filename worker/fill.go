@@ -127,7 +127,7 @@ func (w *Worker) roomLocked() int {
 		}
 	}
 
-	batches := w.opts.Concurrency - w.active - w.kept.idleHandlers()
+	batches := w.opts.Concurrency - w.active - w.idleHandlersLocked()
 	byCount := (batches*limit.messages - waiting.messages) / min(w.filling.expected.messages, limit.messages)
 	byBytes := (int64(batches)*int64(limit.bytes) - int64(waiting.bytes)) / int64(w.filling.expected.bytes)
 	return int(min(int64(byCount), byBytes))

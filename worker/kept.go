@@ -13,7 +13,8 @@ import (
 //
 // The messages that are left of one failed batch occupy one handler even between their calls, so the Worker receives
 // that much less. It therefore never holds more than its handlers could, which matters where each restart costs them
-// an attempt.
+// an attempt. Where messages can pause, the rests of several batches share a handler, as far as they fit into one
+// batch. Otherwise a few failing messages in each batch would take all handlers from the healthy ones.
 
 // kept is the state of the kept messages. Worker.mu guards it.
 type kept struct {
@@ -40,8 +41,33 @@ func (k *kept) batches() int {
 	return len(origins)
 }
 
-// idleHandlers returns the number of handlers that the failed batches occupy without using them.
-func (k *kept) idleHandlers() int { return max(k.batches()-len(k.jobs), 0) }
+// keptLoadLocked returns the amount of kept messages, with or without a handler.
+func (w *Worker) keptLoadLocked() (total load) {
+	add := func(list []*delivery) {
+		for _, d := range list {
+			total = total.plus(load{1, d.bytes})
+		}
+	}
+	for _, head := range w.kept.heads {
+		add(w.runLocked(head))
+	}
+	for j := range w.kept.jobs {
+		add(j.batch)
+	}
+	return total
+}
+
+// idleHandlersLocked returns the number of handlers that the kept messages occupy without using them.
+func (w *Worker) idleHandlersLocked() int {
+	occupied := w.kept.batches()
+	if occupied > 1 && !w.health.rejectsPauses {
+		total := w.keptLoadLocked()
+		limit := w.batchLimit()
+		filled := 1 + max((total.messages-1)/limit.messages, (total.bytes-1)/limit.bytes) // rounded up
+		occupied = min(occupied, filled)
+	}
+	return max(occupied-len(w.kept.jobs), 0)
+}
 
 // release stops counting the kept heads of j.
 func (k *kept) release(j *job) {
@@ -120,7 +146,7 @@ func (w *Worker) mayStartKeptLocked() bool {
 	if len(w.kept.heads) == 0 || !w.mayStartLocked() || w.filling.lastCall {
 		return false
 	}
-	return len(w.kept.jobs) < w.opts.Concurrency/2 || w.kept.idleHandlers() > 0
+	return len(w.kept.jobs) < w.opts.Concurrency/2 || w.idleHandlersLocked() > 0
 }
 
 // startKeptLocked starts handlers for the kept heads that are due, except in an outage.

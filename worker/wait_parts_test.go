@@ -3,7 +3,9 @@ package worker_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -182,6 +184,54 @@ func TestPartsOfAnOutageDoNotPrecedeNewMessages(t *testing.T) {
 
 			c.add(5)
 			c.expectStored(0, 10*time.Second)
+		})
+	}
+}
+
+// One message in ten gets Wait, as if the database of one tenant were down, and then needs a call of its own.
+func TestFewWaitingMessagesInEachBatchLeaveHandlersToNewOnes(t *testing.T) {
+	bubble(t, func(_ *testing.T, s *stack) {
+		url := s.create("q", nil)
+		s.sendJobs(url, 800)
+		o := worker.Options{QueueURL: url, Concurrency: 4}
+		o.BulkHandler = func(_ context.Context, batch []worker.Message) []worker.Outcome {
+			testcheck.Sleep(time.Second)
+			outcomes := all(batch, worker.Ack())
+			for i, m := range batch {
+				if strings.HasSuffix(m.Body, "0") {
+					outcomes[i] = worker.Wait(errDown)
+				}
+			}
+			return outcomes
+		}
+		r := s.run(o)
+		testcheck.Sleep(7 * time.Second)
+
+		r.expectOutcomes("ack", 720)
+	})
+}
+
+// Half of each batch waits, and the parts do not return for an hour. Each message has one byte.
+func TestPartsOccupyAsManyHandlersAsTheyWouldFill(t *testing.T) {
+	for name, o := range map[string]worker.Options{"BulkSize": {BulkSize: 10}, "BulkBytes": {BulkBytes: 10}} {
+		bubbleCase(t, name, func(t *testing.T, s *stack) {
+			o.QueueURL = s.create("q", nil)
+			s.send(o.QueueURL, slices.Repeat([]string{"x"}, 200)...)
+			o.Concurrency = 4
+			o.BulkHandler = func(ctx context.Context, batch []worker.Message) []worker.Outcome {
+				if len(batch) == 1 {
+					_ = pass(ctx, time.Hour) // The shutdown ends it.
+				}
+				half := len(batch) / 2
+				return append(all(batch[:half], worker.Ack()), all(batch[half:], worker.Wait(errDown))...)
+			}
+			s.run(o)
+			testcheck.Sleep(10 * time.Second)
+
+			_, inFlight := s.counts(o.QueueURL)
+			if held, _ := strconv.Atoi(inFlight); held <= 30 || held > 50 {
+				t.Errorf("the Worker holds %d messages, want about the 40 that its handlers could take", held)
+			}
 		})
 	}
 }
