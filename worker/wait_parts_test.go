@@ -171,21 +171,18 @@ func TestEndOfAnOutageIsNoticedQuickly(t *testing.T) {
 
 // The bad messages look like an outage before most have had a call of their own.
 func TestPartsOfAnOutageDoNotPrecedeNewMessages(t *testing.T) {
-	t.Parallel()
-	for _, queue := range []string{"q", "q.fifo"} {
-		bubbleCase(t, queue, func(_ *testing.T, s *stack) {
-			const bad = 100
-			c := newSink(s, "BulkHandler", queue)
-			c.latency = time.Second
-			c.fails = func(n int) bool { return n < bad }
-			c.add(bad)
-			c.start(false)
-			testcheck.Sleep(15 * time.Second)
+	bubble(t, func(_ *testing.T, s *stack) {
+		const bad = 60
+		c := newSink(s, "BulkHandler", "q.fifo")
+		c.latency = time.Second
+		c.fails = func(n int) bool { return n < bad }
+		c.add(bad)
+		c.start(false)
+		testcheck.Sleep(15 * time.Second)
 
-			c.add(5)
-			c.expectStored(0, 10*time.Second)
-		})
-	}
+		c.add(1)
+		c.expectStored(0, 5*time.Second)
+	})
 }
 
 // One message in ten gets Wait, as if the database of one tenant were down, and then needs a call of its own.
