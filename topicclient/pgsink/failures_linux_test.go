@@ -211,7 +211,7 @@ func testWidenedColumn(t *testing.T, f *fixture) {
 }
 
 // The large number is a batch of its own, so no failing batch has replaced the connection before.
-func testWidenedColumnRejectsNothing(t *testing.T, f *fixture) {
+func testWidenedColumnRejectsNothing(_ *testing.T, f *fixture) {
 	f.exec("CREATE TABLE numbers (n integer)")
 	opts := f.options(orders, "one")
 	opts.Handler = insertNumbers

@@ -358,7 +358,7 @@ func TestRemovalOfAWaitingSubscriptionWhoseDeadLetterQueueDenies(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			opts := teststack.Options{Gateway: teststack.EnforcePolicies}
-			runWithConsumer(t, opts, func(t *testing.T, s *teststack.Stack) {
+			runWithConsumer(t, opts, func(_ *testing.T, s *teststack.Stack) {
 				topic := s.CreateSNSTopic("t", nil)
 				s.CreateQueue("dead", nil)
 				sub := s.SubscribeRaw(topic, onlyConsumer, "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
