@@ -45,13 +45,18 @@ func TestClusterTestWithALoginAndTLS(t *testing.T) {
 	}
 
 	pass("TestTags")
-	check := exec.CommandContext(t.Context(), binary, "check", "--ydb", dsn, "--state-root", "test-left")
+	check := exec.CommandContext(t.Context(), binary, "check", "--ydb", dsn, "--state-root", "test-checked")
 	check.Env = env
 	if out, err := check.CombinedOutput(); err != nil {
 		t.Fatalf("check: %v\n%s", err, out)
 	}
+
+	// The check removes its state root, but a gateway leaves its own.
+	launch(t, "gateway", new(tail), "serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0",
+		"--ydb", dsn, "--state-root", "test-left",
+		"--ydb-user", "root", "--ydb-password-file", file("password"), "--ydb-ca-file", file("ca")).kill()
 	if out := pass("TestSweep"); strings.Count(out, ": test-") != 1 || !strings.Contains(out, ": test-left") {
-		t.Errorf("the cleanup should find only the state root of the check:\n%s", out)
+		t.Errorf("the cleanup should find only the state root of the gateway:\n%s", out)
 	}
 	if out := pass("TestSweep"); strings.Contains(out, ": test-") {
 		t.Errorf("the first cleanup has left something:\n%s", out)
