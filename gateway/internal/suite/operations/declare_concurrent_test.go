@@ -223,8 +223,11 @@ func TestDeclarationsGoOneAtATimeWithinASchemaQuota(t *testing.T) {
 				}
 			}
 		})
+
+		// After a minute, the catalog's scan completes the queues that the concurrent attempt has only begun. It shares the
+		// quota, so a declaration can run out of time. The server then makes another attempt.
 		began := time.Now()
-		s.Declare(file)
+		testcheck.EventuallySucceeds(t, 2*time.Minute, "the file is applied", func() error { return s.TryDeclare(file) })
 
 		wantApplied(s, file)
 

@@ -31,8 +31,12 @@ func delayNextCall(s *teststack.Stack, method, pathPart string) (awaitCall func(
 }
 
 // declareAround applies a file, and returns the error. It delays one call with delayNextCall, and calls meanwhile during
-// that delay.
+// that delay. By then, the declarations that do not depend on the delayed call are applied.
 func declareAround(s *teststack.Stack, file teststack.Declarations, method, pathPart string, meanwhile func()) error {
+	// All creations wait for a gateway's first one, which finds out what settings the server accepts. That one must
+	// not be the delayed call.
+	s.StoreQueue("earlier")
+
 	awaitCall := delayNextCall(s, method, pathPart)
 	result := make(chan error, 1)
 	go func() { result <- s.TryDeclare(file) }()
@@ -59,23 +63,24 @@ func TestDeclarationsStartAgainAfterADeletion(t *testing.T) {
 	deleteTopic := func(s *teststack.Stack) { s.CallSNS("DeleteTopic", "TopicArn", shopEventsARN) }
 
 	for name, tt := range map[string]struct {
-		existing     string // the queue or SNS topic that exists before the declarations
+		existing     string // the queue or SNS topic that exists before the declarations, if any
 		method, path string
 		remove       func(*teststack.Stack)
 	}{
-		"new dead-letter queue":      {"other", "CreateTopic", "last", deleteQueue("shop-dead")},
+		"new dead-letter queue":      {"", "CreateTopic", "last", deleteQueue("shop-dead")},
 		"existing dead-letter queue": {"shop-dead", "CreateTopic", "last", deleteQueue("shop-dead")},
-		"source queue":               {"other", "CreateTopic", "last", deleteQueue("shop-jobs")},
-		"subscribed queue":           {"other", "CreateTopic", "shop-events", deleteQueue("shop-jobs")},
-		"new SNS topic":              {"other", "AlterTopic", "shop-events", deleteTopic},
+		"source queue":               {"", "CreateTopic", "last", deleteQueue("shop-jobs")},
+		"subscribed queue":           {"", "CreateTopic", "shop-events", deleteQueue("shop-jobs")},
+		"new SNS topic":              {"", "AlterTopic", "shop-events", deleteTopic},
 		"existing SNS topic":         {"shop-events", "AlterTopic", "shop-events", deleteTopic},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := longShopFile()
 			teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
-				if tt.existing == "shop-events" {
+				switch tt.existing {
+				case "shop-events":
 					s.Declare(teststack.Declarations{Topics: []declared.Topic{{Name: tt.existing}}})
-				} else {
+				case "shop-dead":
 					s.StoreQueue(tt.existing)
 				}
 				testcheck.Must(t, declareAround(s, file, tt.method, tt.path, func() { tt.remove(s) }))
