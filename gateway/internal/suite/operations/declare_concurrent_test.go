@@ -19,6 +19,7 @@ import (
 	"sqsgate/internal/testing/testcheck"
 	"sqsgate/internal/testing/testserver"
 	"sqsgate/internal/testing/teststack"
+	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
 
@@ -227,7 +228,12 @@ func TestDeclarationsGoOneAtATimeWithinASchemaQuota(t *testing.T) {
 		// After a minute, the catalog's scan completes the queues that the concurrent attempt has only begun. It shares the
 		// quota, so a declaration can run out of time. The server then makes another attempt.
 		began := time.Now()
-		testcheck.EventuallySucceeds(t, 2*time.Minute, "the file is applied", func() error { return s.TryDeclare(file) })
+		var err error
+		testcheck.Eventually(t, 2*time.Minute, "an attempt stays within the quota", func() bool {
+			err = s.TryDeclare(file)
+			return !ydb.OverSchemaQuota(err)
+		})
+		testcheck.Must(t, err)
 
 		wantApplied(s, file)
 

@@ -61,27 +61,28 @@ func TestDeclarationsStartAgainAfterADeletion(t *testing.T) {
 		return func(s *teststack.Stack) { s.Call("DeleteQueue", object{"QueueUrl": name}) }
 	}
 	deleteTopic := func(s *teststack.Stack) { s.CallSNS("DeleteTopic", "TopicArn", shopEventsARN) }
+	storeDeadLetterQueue := func(s *teststack.Stack) { s.StoreQueue("shop-dead") }
+	storeTopic := func(s *teststack.Stack) {
+		s.Declare(teststack.Declarations{Topics: []declared.Topic{{Name: "shop-events"}}})
+	}
 
 	for name, tt := range map[string]struct {
-		existing     string // the queue or SNS topic that exists before the declarations, if any
+		prepare      func(*teststack.Stack) // creates what exists before the declarations; may be nil
 		method, path string
 		remove       func(*teststack.Stack)
 	}{
-		"new dead-letter queue":      {"", "CreateTopic", "last", deleteQueue("shop-dead")},
-		"existing dead-letter queue": {"shop-dead", "CreateTopic", "last", deleteQueue("shop-dead")},
-		"source queue":               {"", "CreateTopic", "last", deleteQueue("shop-jobs")},
-		"subscribed queue":           {"", "CreateTopic", "shop-events", deleteQueue("shop-jobs")},
-		"new SNS topic":              {"", "AlterTopic", "shop-events", deleteTopic},
-		"existing SNS topic":         {"shop-events", "AlterTopic", "shop-events", deleteTopic},
+		"new dead-letter queue":      {nil, "CreateTopic", "last", deleteQueue("shop-dead")},
+		"existing dead-letter queue": {storeDeadLetterQueue, "CreateTopic", "last", deleteQueue("shop-dead")},
+		"source queue":               {nil, "CreateTopic", "last", deleteQueue("shop-jobs")},
+		"subscribed queue":           {nil, "CreateTopic", "shop-events", deleteQueue("shop-jobs")},
+		"new SNS topic":              {nil, "AlterTopic", "shop-events", deleteTopic},
+		"existing SNS topic":         {storeTopic, "AlterTopic", "shop-events", deleteTopic},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := longShopFile()
 			teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
-				switch tt.existing {
-				case "shop-events":
-					s.Declare(teststack.Declarations{Topics: []declared.Topic{{Name: tt.existing}}})
-				case "shop-dead":
-					s.StoreQueue(tt.existing)
+				if tt.prepare != nil {
+					tt.prepare(s)
 				}
 				testcheck.Must(t, declareAround(s, file, tt.method, tt.path, func() { tt.remove(s) }))
 
